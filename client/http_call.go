@@ -45,6 +45,7 @@ type call struct {
 	slow      bool      // an attempt has reached responseLimit, so the cluster may just need longer
 	refusal   error     // the last response that was not a success
 	token     string    // of the last attempt
+	keys      *sequence // borrowed for the first attempt, so that calls in a queue need none
 	session   string    // that the last response has named
 	status    int       // of the last response
 	rev       uint64    // of the last response; 0 if it was a refusal
@@ -127,55 +128,36 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	}
 	ticket := h.ticketFor(c)
 	defer ticket.end()
-	if err := h.takeFirstSlot(ctx, c, ticket); err != nil {
-		return err
-	}
-	if !c.ownKey {
-		return h.attemptUntilFinal(ctx, c, ticket, out)
-	}
-	keys := h.sequences.take()
-	c.header.Set("Idempotency-Key", keys.nextKey())
 	err := h.attemptUntilFinal(ctx, c, ticket, out)
-	if len(c.writes) > 0 && MayHaveApplied(err) {
-		h.seals.add(ctx, c, keys)
-	} else {
-		h.sequences.giveBack(keys)
+	switch {
+	case c.keys == nil:
+	case len(c.writes) > 0 && MayHaveApplied(err):
+		h.seals.add(ctx, c, c.keys)
+	default:
+		h.sequences.giveBack(c.keys, err)
 	}
+	c.keys = nil
 	return err
 }
 
-// takeFirstSlot waits for a slot, and for the seals of the writes that were given up by then.
-func (h *HTTP) takeFirstSlot(ctx context.Context, c *call, ticket *ticket) error {
-	if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
-		return c.leftQueue(err)
-	}
-	pending := h.seals.pendingIn(c.writes)
-	if pending == nil {
-		return nil
-	}
-	ticket.freeSlot()
-	if err := h.seals.await(ctx, pending, c); err != nil {
-		return err
-	}
-	if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
-		return c.leftQueue(err)
-	}
-	return nil
-}
-
-// attemptUntilFinal makes the attempts of a call that has a slot for the first one.
+// attemptUntilFinal makes the attempts of a call, each in a slot.
 func (h *HTTP) attemptUntilFinal(ctx context.Context, c *call, ticket *ticket, out any) error {
 	for {
-		server := h.current.Load()
-		failure := h.attemptInSlot(ctx, c, ticket, server, out)
-		if failure == nil {
-			return nil
-		}
-		if err := h.backOff(ctx, c, server, failure, c.mayRetry); err != nil {
-			return err
-		}
 		if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
 			return c.leftQueue(err)
+		}
+		server := h.current.Load()
+		err := h.attemptInSlot(ctx, c, ticket, server, out)
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, errBehindSeals):
+			err = h.seals.await(ctx, h.seals.pendingIn(c.writes), c)
+		default:
+			err = h.backOff(ctx, c, server, err, c.mayRetry)
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
@@ -184,6 +166,13 @@ func (h *HTTP) attemptUntilFinal(ctx context.Context, c *call, ticket *ticket, o
 func (h *HTTP) attemptInSlot(ctx context.Context, c *call, ticket *ticket, server uint32, out any) error {
 	defer ticket.freeSlot()
 	return h.cfg.withToken(ctx, func(token string) error {
+		if c.firstSent.IsZero() && h.seals.pendingIn(c.writes) != nil {
+			return errBehindSeals
+		}
+		if c.ownKey && c.keys == nil {
+			c.keys = h.sequences.take()
+			c.header.Set("Idempotency-Key", c.keys.nextKey())
+		}
 		c.token = token
 		if c.renewal != nil {
 			return h.attemptRenewal(ctx, c, server, token)

@@ -62,8 +62,9 @@ func (w *lockWait) run(ctx context.Context) (*Grant, error) {
 			"start fewer at once, use TryLock, or join the room", maxWaits).With("limit", "waiting_acquires")
 	}
 	w.waits, w.keys = true, w.h.sequences.take()
-	defer w.h.sequences.giveBack(w.keys)
-	return w.acquire(ctx)
+	g, err := w.acquire(ctx)
+	w.h.sequences.giveBack(w.keys, err)
+	return g, err
 }
 
 // acquire sends requests until one has a final outcome.
@@ -145,7 +146,6 @@ func (w *lockWait) ask(ctx context.Context, server uint32, left time.Duration) (
 		return answer[Grant](ctx, w.h, w.call)
 	case w.call.ownKey:
 		w.setWait(min(left, waitRound+waitOverlap))
-		w.call.header.Set("Idempotency-Key", w.keys.nextKey())
 	case w.call.failures == 0:
 		w.setWait(min(w.o.wait, longestWait))
 	default: // a retry under the caller's key must be identical, so only hanging up ends it in time
@@ -157,6 +157,9 @@ func (w *lockWait) ask(ctx context.Context, server uint32, left time.Duration) (
 		return nil, w.call.err
 	}
 	err = w.h.cfg.withToken(limited, func(token string) error {
+		if w.call.ownKey { // also for another token, because the servers remember that a revocation has ended a wait
+			w.call.header.Set("Idempotency-Key", w.keys.nextKey())
+		}
 		g, err = w.round(limited, server, token, !w.call.ownKey || left <= w.call.wait)
 		return err
 	})

@@ -24,6 +24,9 @@ const (
 	maxSealRequests = 16
 )
 
+// errBehindSeals ends an attempt before it is sent, so that the write waits without a slot.
+var errBehindSeals = errors.New("a room of the write has pending seals")
+
 // seal is the pending seal of one write.
 type seal struct {
 	sequence *sequence
@@ -209,7 +212,7 @@ func (s *seals) settle(some []*seal, err error) {
 			continue
 		}
 		if err == nil {
-			s.h.sequences.giveBack(x.sequence)
+			s.h.sequences.giveBack(x.sequence, nil)
 		}
 		s.end(x)
 	}

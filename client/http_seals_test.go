@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -110,6 +111,28 @@ func TestHTTP_names_its_guards(t *testing.T) {
 			"application/merge-patch+json; guards=fences.idempotency-key.if-none-match]"
 		if err := errors.Join(deleted, patched); err != nil || fmt.Sprint(got) != want {
 			t.Errorf("got %q, %v", got, err)
+		}
+	})
+}
+
+func TestG11_AWriteWaitsForASealThatBeganWhileItGotItsToken(t *testing.T) {
+	var isSealed atomic.Bool
+	slowSeal := func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(200 * time.Millisecond)
+		isSealed.Store(true)
+		says(`{"sealed":1}`)(w, r)
+	}
+	httpBubble(t, []http.HandlerFunc{hangs, slowSeal, says(`{"rev":1}`)}, func(t *testing.T, h *HTTP, _ *[]heard) {
+		var asked atomic.Int32
+		h.cfg.Token = func(context.Context) (string, error) {
+			if asked.Add(1) == 1 {
+				abandonWrite(t, h)
+				time.Sleep(10 * time.Millisecond)
+			}
+			return "token", nil
+		}
+		if _, err := h.Put(t.Context(), "r", "k", 2); err != nil || !isSealed.Load() {
+			t.Errorf("the write has not waited: %v", err)
 		}
 	})
 }

@@ -2,9 +2,13 @@ package client
 
 import (
 	"crypto/rand"
+	"errors"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	"conclave/client/wire"
 )
 
 // sequence numbers idempotency keys, by the rule H14 of writing-a-client.md. Only one call uses it at a time, so the
@@ -53,8 +57,14 @@ func (p *sequences) take() *sequence {
 	return s
 }
 
-func (p *sequences) giveBack(s *sequence) {
+// giveBack takes the error of the sequence's call. One for which the cluster has no memory is lent last, so that the next
+// calls use those that have a record.
+func (p *sequences) giveBack(s *sequence, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Details["limit"] == "request_memory" {
+		p.free = slices.Insert(p.free, 0, s)
+		return
+	}
 	p.free = append(p.free, s)
 }

@@ -41,3 +41,29 @@ func TestHTTP_needs_only_as_many_sequences_as_it_has_calls_in_flight(t *testing.
 		}
 	})
 }
+
+func TestHTTP_lends_a_sequence_last_that_got_no_memory(t *testing.T) {
+	written := says(`{"rev":1}`)
+	slowly := func(pause time.Duration, answer http.HandlerFunc) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(pause)
+			answer(w, r)
+		}
+	}
+	full := slowly(200*time.Millisecond, func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusRequestEntityTooLarge)
+		fmt.Fprint(w, `{"code":"limit_exceeded","retry":"never","details":{"limit":"request_memory"}}`)
+	})
+	httpBubble(t, []http.HandlerFunc{slowly(100*time.Millisecond, written), full, written}, func(t *testing.T, h *HTTP, asked *[]heard) {
+		var running sync.WaitGroup
+		for range 2 {
+			running.Go(func() { _, _ = h.Put(t.Context(), "r", "k", 1) })
+			time.Sleep(50 * time.Millisecond)
+		}
+		running.Wait()
+		_, err := h.Put(t.Context(), "r", "k", 1)
+		if want := strings.TrimSuffix((*asked)[0].Key, "1") + "2"; err != nil || (*asked)[2].Key != want {
+			t.Errorf("got %v after %+v, want the key %s", err, *asked, want)
+		}
+	})
+}

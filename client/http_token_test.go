@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"conclave/client/wire"
 )
 
 type tenantKey struct{}
@@ -92,6 +95,21 @@ func TestHTTP_Lock_sends_the_instance_of_its_client(t *testing.T) {
 		}
 		if want := []string{h.instance, "mine", "", ""}; h.instance == "" || !slices.Equal(got, want) {
 			t.Errorf("got the instances %q, want %q", got, want)
+		}
+	})
+}
+
+// The servers remember that a revocation has ended a wait, and would repeat that to any token.
+func TestC15_AWaitThatWasRevokedAsksAgainWithANewKey(t *testing.T) {
+	revoked := func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusUnauthorized)
+		fmt.Fprint(w, `{"code":"unauthenticated","retry":"never","details":{"reason":"revoked"}}`)
+	}
+	locked := refuses(wire.Errorf(wire.Locked, "taken"))
+	httpBubble(t, []http.HandlerFunc{locked, revoked, says(`{"fence":1}`)}, func(t *testing.T, h *HTTP, asked *[]heard) {
+		h.cfg.Token = ServerToken(SigningKey{ID: "app", Secret: "0123456789abcdef0123456789abcdef"})
+		if _, err := h.Acquire(t.Context(), "r", "k", Wait(time.Minute)); err != nil || (*asked)[1].Key == (*asked)[2].Key {
+			t.Errorf("got %v after %+v", err, *asked)
 		}
 	})
 }

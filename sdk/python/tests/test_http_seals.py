@@ -129,3 +129,27 @@ def test_a_pending_seal_keeps_no_process_from_exiting():
         [sys.executable, "-c", program], cwd=PACKAGE / "src", capture_output=True, timeout=PATIENCE, check=False
     )
     assert (done.returncode, done.stderr) == (0, b"")
+
+
+async def test_a_sequence_that_got_no_memory_is_lent_last(node, backend):
+    arrived, written = asyncio.Event(), asyncio.Event()
+
+    async def refuse(seen):
+        if "/full/" not in seen.path:
+            return None
+        arrived.set()
+        await written.wait()
+        refusal = {"code": "limit_exceeded", "retry": "never", "details": {"limit": "request_memory"}}
+        return web.json_response(refusal, status=413)
+
+    async with Front(node.servers[0]) as front, conclave.AsyncClient(front.url, timeout=PATIENCE) as client:
+        front.before = refuse
+        refused = asyncio.create_task(client.room("full").set("k", 1))
+        await arrived.wait()
+        await client.room(backend.name).set("k", 1)
+        written.set()
+        with pytest.raises(conclave.ConclaveError):
+            await refused
+        await client.room(backend.name).set("k", 2)
+    names = [seen.parts[0]["headers"]["Idempotency-Key"].split("~")[1] for seen in front.seen]
+    assert names[0] != names[1] == names[2]

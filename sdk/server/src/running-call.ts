@@ -89,6 +89,7 @@ export class RunningCall {
 
   /** Repeats the request until it has a final response or its time is up. */
   async run(): Promise<object> {
+    let lacksMemory = false
     try {
       if (this.write?.isInBacklog && (await this.write.wait(this.timeout)) === 'late') throw this.missed('late')
       // A write behind others of its key gets a slot only with its turn.
@@ -102,9 +103,10 @@ export class RunningCall {
       }
     } catch (error) {
       if (hasCode(error, 'unknown_outcome')) this.seal()
+      lacksMemory = hasCode(error, 'limit_exceeded') && error.details.limit === 'request_memory'
       throw error
     } finally {
-      this.sequence?.giveBack()
+      this.sequence?.giveBack(lacksMemory)
       this.ticket?.end()
       this.write?.end()
     }

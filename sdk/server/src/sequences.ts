@@ -33,7 +33,9 @@ export class Sequence {
     return `~${this.name}~${++this.number}`
   }
 
-  giveBack(): void {
-    idle.push(this)
+  /** One for which the cluster has no memory is lent last, so that the next calls use those that have a record. */
+  giveBack(lacksMemory = false): void {
+    if (lacksMemory) idle.unshift(this)
+    else idle.push(this)
   }
 }

@@ -111,3 +111,21 @@ test('writes that a paused node holds are not applied after a later one', async 
   await Promise.all(late)
   expect([await patient!.get('status'), await patient!.get('step')]).toEqual(['done', undefined])
 }, 120_000)
+
+test('a sequence that got no memory is lent last', async () => {
+  const keys: string[] = []
+  const fetch = async (url: string, init: RequestInit) => {
+    if (url.endsWith('/batch')) return new Response('', { status: 404 })
+    if (!url.includes('/full/')) {
+      keys.push(new Headers(init.headers).get('Idempotency-Key')!)
+      return Response.json({ applied: true, rev: 1, results: [{}] })
+    }
+    await written
+    return Response.json({ code: 'limit_exceeded', retry: 'never', details: { limit: 'request_memory' } }, { status: 413 })
+  }
+  const backend = createBackend({ servers: 'http://node.test', fetch })
+  const written = backend.room('r').set('k', 1)
+  await expect(backend.room('full').set('k', 1)).rejects.toMatchObject({ code: 'limit_exceeded' })
+  await backend.room('r').set('k', 1)
+  expect(keys[1]).toBe(after(keys[0]!, 1))
+})

@@ -1984,7 +1984,7 @@ var EventWatch = class {
     const age = stopwatch();
     let wasRefused = false;
     for (let node = Math.floor(Math.random() * servers.length); ; node = (node + 1) % servers.length) {
-      const error = yield* this.follow(servers[node]);
+      const error = yield* this.follow(node);
       this.signal.throwIfAborted();
       const mayBeStale = error.code === "unauthenticated" && !(wasRefused && this.failures > 0);
       const outwaits = isRevoked(error) && !options.isTokenFixed && !this.hasOutwaitedRevocation;
@@ -2011,7 +2011,8 @@ var EventWatch = class {
     console.warn(`conclave: the watch of the rooms ${JSON.stringify(this.pattern)} ${text}`);
   }
   /** Yields the updates of one connection, and returns why it has ended. */
-  async *follow(server) {
+  async *follow(node) {
+    const server = this.transport.servers[node];
     const headers = await this.headers();
     if (headers instanceof ConclaveError10) return headers;
     const send = senderFor(this.transport.options.fetch, server);
@@ -2019,11 +2020,12 @@ var EventWatch = class {
     const hangUp = () => attempt.abort();
     this.signal.addEventListener("abort", hangUp);
     let timer = setTimeout(hangUp, responseTimeout2);
-    let isSilent = false;
-    const giveUp = () => {
-      isSilent = true;
+    let silence;
+    const giveUp = (why) => {
+      silence = new Silence("unavailable", `${server} ${why}`, "safe");
       hangUp();
     };
+    const stopProbes = this.transport.liveness.watch(node, () => giveUp("has fallen silent"));
     try {
       const response = await attempt.response;
       if (!isEventStream(response.headers?.get("Content-Type"))) {
@@ -2048,19 +2050,18 @@ var EventWatch = class {
             yield update;
           }
         }
-        timer = setTimeout(giveUp, longestSilence);
+        timer = setTimeout(() => giveUp(`has sent nothing for ${longestSilence / 1e3} s`), longestSilence);
       }
       return new ConclaveError10("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
-      if (isSilent) {
-        return new Silence("unavailable", `${server} has sent nothing for ${longestSilence / 1e3} s`, "safe");
-      }
+      if (silence) return silence;
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
         return new ConclaveError10("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
       return new ConclaveError10("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
+      stopProbes();
       this.signal.removeEventListener("abort", hangUp);
       hangUp();
     }
@@ -3093,8 +3094,10 @@ var Sequence = class _Sequence {
   sealKey() {
     return `~${this.name}~${++this.number}`;
   }
-  giveBack() {
-    idle.push(this);
+  /** One for which the cluster has no memory is lent last, so that the next calls use those that have a record. */
+  giveBack(lacksMemory = false) {
+    if (lacksMemory) idle.unshift(this);
+    else idle.push(this);
   }
 };
 
@@ -3157,6 +3160,7 @@ var RunningCall = class {
   }
   /** Repeats the request until it has a final response or its time is up. */
   async run() {
+    let lacksMemory = false;
     try {
       if (this.write?.isInBacklog && await this.write.wait(this.timeout) === "late") throw this.missed("late");
       if (this.ticket && !this.write?.mustWait && !this.ticket.takeFreeSlot()) await this.takeSlot();
@@ -3169,9 +3173,10 @@ var RunningCall = class {
       }
     } catch (error) {
       if (hasCode(error, "unknown_outcome")) this.seal();
+      lacksMemory = hasCode(error, "limit_exceeded") && error.details.limit === "request_memory";
       throw error;
     } finally {
-      this.sequence?.giveBack();
+      this.sequence?.giveBack(lacksMemory);
       this.ticket?.end();
       this.write?.end();
     }

@@ -9,5 +9,6 @@ export declare class Sequence {
     nextKey(): string;
     /** Returns the key after the latest one. It has the same name, however old that is. */
     sealKey(): string;
-    giveBack(): void;
+    /** One for which the cluster has no memory is lent last, so that the next calls use those that have a record. */
+    giveBack(lacksMemory?: boolean): void;
 }

@@ -3,6 +3,7 @@ import { type Attempt, type Outgoing, type Send } from './attempt.js';
 import { OrderedBatch } from './batch-ordered.js';
 import { type Call, type Ordering } from './call.js';
 import type { Fetch } from './fetch.js';
+import { Liveness } from './liveness.js';
 import { type QueuedWrite } from './order.js';
 import { type Queues } from './queue.js';
 import { type Renewal, Repeats } from './repeats.js';
@@ -26,7 +27,7 @@ export declare class Transport {
     readonly servers: string[];
     /** The index of the node in use. It moves on when that node fails. */
     current: number;
-    private readonly liveness;
+    readonly liveness: Liveness;
     readonly queues?: Queues;
     private readonly ordering?;
     readonly repeats: Repeats;

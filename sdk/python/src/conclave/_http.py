@@ -83,6 +83,7 @@ class Call:
     keys: Keys | None = None  # borrowed for the first attempt, so that calls in a queue need none
     token: str | None = None  # of the latest attempt that was sent
     may_be_applied: bool = False  # an attempt is unsure, or in flight
+    lacks_memory: bool = False  # it was refused, because the cluster could not remember its response
 
     def left(self) -> float:
         return self.begun + self.timeout - now()
@@ -244,6 +245,7 @@ class Transport(abc.ABC):
             return ok
         except ConclaveError as error:
             call.may_be_applied = error.retry == "unknown"
+            call.lacks_memory = error.details.get("limit") == "request_memory"
             raise
         finally:
             self._end(call)
@@ -255,7 +257,7 @@ class Transport(abc.ABC):
             ask_for_token = self._token_for_threads() if self._source else None
             self._seals.add(Seal(call.rooms, keys, keys.seal_key(), call.token, ask_for_token))
         elif keys:
-            keys.give_back()
+            keys.give_back(lacks_memory=call.lacks_memory)
         if call.ticket:
             call.ticket.end()
         if call.write:

@@ -41,5 +41,9 @@ class Keys:
         self._numbering = process, name, number + 1
         return f"~{name}~{number + 1}"
 
-    def give_back(self) -> None:
-        _idle.append(self)
+    def give_back(self, *, lacks_memory: bool = False) -> None:
+        """One for which the cluster has no memory is lent last, so that the next calls use those that have a record."""
+        if lacks_memory:
+            _idle.insert(0, self)
+        else:
+            _idle.append(self)
