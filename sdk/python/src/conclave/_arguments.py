@@ -23,7 +23,7 @@ def server_list(servers: str | Sequence[str]) -> list[str]:
         if "@" in url:
             raise bad_request("servers: a URL must not contain a user or a password; pass a token instead")
         if re.search(r"[\r\n]", url):  # the other lines may have secrets
-            raise bad_request("servers: a URL has several lines; if it is from an env file, save that with LF line ends")
+            raise bad_request("servers: a URL has several lines; if it is from an env file, save it with LF line ends")
         try:
             parts = urlsplit(url)
             valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
