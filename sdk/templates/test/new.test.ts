@@ -50,6 +50,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     await winner.getByText('was faster').waitFor()
     await button(loser, 'Seat 1 Yours').click()
     await winner.getByText('was faster').waitFor({ state: 'detached' })
+    expect(await loser.getByRole('status').innerText()).not.toContain('no longer')
     await button(loser, 'Soup').click()
     await button(loser, 'Seat 1 Free').click()
     await button(loser, 'Seat 1 Yours').waitFor()
@@ -61,11 +62,11 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     await button(duplicate, 'Seat 1 Yours, in another tab').click()
     await button(loser, 'Seat 1 Yours, in another tab').click()
     await button(duplicate, 'Seat 1 Yours, in another tab').waitFor()
+    await duplicate.getByText('People here: 2').waitFor()
     expect(await loser.getByRole('status').innerText()).not.toContain('no longer')
     await button(duplicate, 'Seat 1 Yours, in another tab').click()
     await button(loser, 'Seat 1 Yours, in another tab').waitFor()
     await duplicate.close()
-    await loser.getByText('People here: 2').waitFor()
     await loser.getByText('You no longer have seat 1, which you had in another tab.').waitFor()
     await shot(loser, 'seat-lost')
     await button(loser, 'Seat 1 Free').click()
@@ -83,7 +84,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     return loser
   }
 
-  /** The token route hangs, then fails, and then works. */
+  /** The token route hangs, fails, works, and then refuses the visitor. */
   async function expectToLogInLate(url: string) {
     const page = await browser.newPage()
     const held = new Promise<Route>(done => void page.route('**/api/token', done, { times: 1 }))
@@ -98,6 +99,9 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     await failed
     recover()
     await page.getByText('People here').waitFor()
+    await page.route('**/api/token', route => route.fulfill({ status: 403, body: 'You were not invited.' }))
+    await page.reload()
+    expect(await page.getByRole('alert').innerText()).toBe('You were not invited.')
     await page.close()
   }
 
@@ -112,6 +116,8 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     expect([login.ok, await button(host, 'Free seat').count()]).toEqual(isDevelopment ? [true, 3] : [false, 0])
     if (isDevelopment) {
       await button(host, 'Free seat 1').click()
+      await guest.getByText('You no longer have seat 1.').waitFor()
+      await shot(guest, 'seat-freed')
       await button(guest, 'Seat 1 Free').click()
       await button(guest, 'Seat 1 Yours').waitFor()
     }

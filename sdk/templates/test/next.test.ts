@@ -41,13 +41,51 @@ async function expectToHearOfOtherTab(page: Page) {
   await copy.unrouteAll()
   await button(copy, 'Take seat 1').click()
   await page.getByText('Your cards').waitFor()
+  await copy.getByText('3 here').waitFor()
   await copy.close()
   await page.getByText('You no longer have seat 1, which you had in another tab.').waitFor()
   await shot(page, 'seat-lost-next')
 }
 
+/** The loser still sees the seat as free, because she is offline when the winner takes it. */
+async function expectToLoseRace(winner: Page, loser: Page) {
+  await loser.context().setOffline(true)
+  await loser.getByText('Reconnecting…').waitFor()
+  await button(winner, 'Take seat 4').click()
+  await button(winner, 'Stand up').waitFor()
+  await button(loser, 'Take seat 4').click()
+  await loser.context().setOffline(false)
+  await loser.getByText('Ada was faster.').waitFor()
+  await shot(loser, 'race-lost')
+  await button(winner, 'Stand up').click()
+  await button(winner, 'Take seat 4').waitFor()
+  expect(await winner.getByText('no longer').count()).toBe(0)
+}
+
+const nodesIn = (output: string) => [...output.matchAll(/Conclave node (\w+): (\S+), pid (\d+)/g)]
+
+/** The nodes are frozen while one page opens a table, and another creates one. */
+async function expectToOutlastOutage(visitor: Page, creator: Page, table: string, output: string) {
+  const signal = (name: NodeJS.Signals) => {
+    for (const node of nodesIn(output)) process.kill(Number(node[3]), name)
+  }
+  await creator.goto(new URL('/', table).href)
+  signal('SIGSTOP')
+  try {
+    await Promise.all([visitor.goto(table), button(creator, 'Create a table').click()])
+    for (const page of [visitor, creator]) await page.getByText('The tables are not available just now').waitFor()
+    await shot(visitor, 'outage')
+  } finally {
+    signal('SIGCONT')
+  }
+  for (const page of [visitor, creator]) await button(page, 'Try again').click()
+  await visitor.getByText('Take a seat to vote').waitFor()
+  await button(creator, 'Create a table').waitFor()
+  await creator.goto(table)
+}
+
 async function killLeader(app: string, output: string) {
-  const nodes = [...output.matchAll(/Conclave node (\w+): (\S+), pid (\d+)/g)]
+  const nodes = nodesIn(output)
   const flags = '--keys .conclave/data/keys.yaml --key dev --user eve --role operator'.split(' ')
   const headers = { Authorization: `Bearer ${(await run(app, binary(), 'token', 'new', ...flags)).stdout.trim()}` }
   let pid: string | undefined
@@ -71,7 +109,12 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
 
   const ada = await enter(browser, url, 'Ada', errors, { viewport: { width: 1240, height: 780 } })
   const bob = await enter(browser, ada.url(), 'Bob', errors, { colorScheme: 'dark' })
+  await expectToOutlastOutage(bob, ada, ada.url(), output())
+  await ada.getByLabel('Message').fill('   ')
+  await button(ada, 'Send').click()
   await say(ada, 'Welcome! We have two stories today.')
+  expect(await ada.getByRole('log').getByRole('listitem').count()).toBe(1)
+  await expectToLoseRace(ada, bob)
   await say(bob, 'Buy <b>cheap</b> watches')
   await ada.getByRole('listitem').filter({ hasText: 'watches' }).getByRole('button').click()
   // The second click of a double click finds the message before it under the pointer. Cy must still see that.
@@ -145,6 +188,7 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   const results = `${ada.url()}/results`
   const saved = () => fetch(results).then(response => response.text())
   await expect.poll(saved, { timeout: 180_000, interval: 1_000 }).toContain('Sign in with a passkey')
+  expect(await saved()).toContain('The newest rounds can take a minute')
   await bob.context().setOffline(true)
   await bob.getByText('Reconnecting…').waitFor()
   ada.once('dialog', dialog => void dialog.accept())
@@ -156,13 +200,14 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   await expect.poll(saved, { timeout: 120_000, interval: 500 }).toContain('Export as CSV')
   await cy.reload()
   await cy.getByText('Ada: 3').waitFor()
-  await cy.getByText('The newest rounds can take a minute').waitFor()
+  await cy.getByRole('heading', { name: 'This table has ended, or does not exist' }).waitFor()
   await shot(cy, 'saved')
   expect((await cy.goto(ada.url().slice(0, -1)))!.status()).toBe(404)
   await cy.getByRole('heading', { name: 'There is no such table' }).waitFor()
   await shot(cy, 'no-table')
   await cy.goto(`${url}/table/${crypto.randomUUID()}`)
-  await cy.getByText('The newest rounds can take a minute').waitFor()
+  await cy.getByRole('heading', { name: 'This table has ended, or does not exist' }).waitFor()
+  expect(await cy.getByText('can take a minute').count()).toBe(0)
   await shot(cy, 'nothing-saved')
   expect((await fetch(`${url}/api/webhook`, { method: 'POST', body: '{}' })).status).toBe(401)
   expect(errors).toEqual([])

@@ -1,3 +1,4 @@
+import { notBlank } from '@/lib/forms'
 import { useCan, useMessages } from '@/lib/hooks'
 
 /** The policy makes the nodes keep this topic's last messages, so late joiners see them too. */
@@ -19,7 +20,7 @@ export function Chat() {
         </ul>
       </div>
       <form action={form => void send(String(form.get('text')))}>
-        <input name="text" aria-label="Message" placeholder="Message" maxLength={500} autoComplete="off" required />
+        <input name="text" aria-label="Message" placeholder="Message" maxLength={500} autoComplete="off" {...notBlank} />
         <button type="submit" disabled={!canSend}>Send</button>
       </form>
     </section>

@@ -1,3 +1,5 @@
+import { notBlank } from '@/lib/forms'
+
 export function NameForm(props: { action: (form: FormData) => Promise<void>; button: string; name?: string }) {
   return (
     <main className="panel narrow">
@@ -7,7 +9,7 @@ export function NameForm(props: { action: (form: FormData) => Promise<void>; but
       <h1>Planning poker</h1>
       <p>Estimate together. Every vote stays secret until the host reveals the cards.</p>
       <form action={props.action}>
-        <input name="name" aria-label="Your name" placeholder="Your name" defaultValue={props.name} required />
+        <input name="name" aria-label="Your name" placeholder="Your name" defaultValue={props.name} {...notBlank} />
         <button type="submit" className="primary">{props.button}</button>
       </form>
     </main>

@@ -1,5 +1,6 @@
 import type { ConclaveError } from '@conclave/client'
 import { useEffect } from 'react'
+import { notBlank } from '@/lib/forms'
 import {
   useCan, useCountdown, useEntries, useIsHost, useResult, useRoom, useSelf, useStatus, useValue,
 } from '@/lib/hooks'
@@ -35,7 +36,7 @@ export function Round({ onError }: { onError: (error: ConclaveError) => void }) 
       {isHost && running && <button type="button" onClick={revealNow}>Reveal the cards</button>}
       {isHost && !running && (
         <form action={start}>
-          <input name="story" aria-label="Story" placeholder="Next story" maxLength={80} required />
+          <input name="story" aria-label="Story" placeholder="Next story" maxLength={80} {...notBlank} />
           <select name="seconds" aria-label="Time" defaultValue="60">
             {[10, 60, 300].map(time => <option key={time} value={time}>{time} s</option>)}
           </select>

@@ -1,4 +1,5 @@
 import { type Dispatch, type SetStateAction, useEffect, useRef } from 'react'
+import { explain } from '@/lib/explain'
 import { useCan, useClaim, useEntries, useResult, useRoom, useSelf, useValue } from '@/lib/hooks'
 
 /** Reports whether this user has a seat. */
@@ -16,20 +17,25 @@ export function Seat({ number, tell }: { number: number; tell: Dispatch<SetState
   const [voted] = useValue(`voted/${holder?.user}`)
   const card = useResult()?.votes.find(vote => vote.user === holder?.user)?.card
 
-  // A seat belongs to the tab that took it, and becomes free when that tab is closed.
+  // A seat belongs to the tab that took it. It is lost if that tab is closed, or stays offline for long.
   const [self] = useSelf()
-  const isInOtherTab = !!self && holder?.user === self.user && holder?.peer !== self.peer
-  const wasInOtherTab = useRef(false)
+  const tab = mine ? 'this' : self && holder?.user === self.user ? 'other' : undefined
+  const lastTab = useRef(tab)
   useEffect(() => {
-    const gone = `You no longer have seat ${number}, which you had in another tab.`
-    if (wasInOtherTab.current && !isInOtherTab && !mine) tell(gone)
-    if (isInOtherTab) tell(notice => (notice === gone ? undefined : notice))
-    wasInOtherTab.current = isInOtherTab
-  }, [isInOtherTab, mine, number, tell])
+    const gone = `You no longer have seat ${number}`
+    if (tab) tell(notice => (notice?.startsWith(gone) ? undefined : notice))
+    else if (lastTab.current) tell(lastTab.current === 'this' ? `${gone}.` : `${gone}, which you had in another tab.`)
+    lastTab.current = tab
+  }, [tab, number, tell])
 
   function sit() {
     tell(undefined)
-    void take()
+    take().then(seat => seat.mine || tell(`${seat.holder?.name ?? 'Somebody'} was faster.`), e => tell(explain(e)))
+  }
+
+  function standUp() {
+    lastTab.current = undefined
+    void release()
   }
 
   if (!holder) {
@@ -50,7 +56,7 @@ export function Seat({ number, tell }: { number: number; tell: Dispatch<SetState
         {card}
       </span>
       <b>{name}{role === 'host' && ' ★'}</b>
-      {mine && <button type="button" className="link" onClick={() => release()}>Stand up</button>}
+      {mine && <button type="button" className="link" onClick={standUp}>Stand up</button>}
       {canPromote && peer && role !== 'host' && (
         <button type="button" className="link" onClick={() => room.setRole(peer, 'host')}>Make host</button>
       )}

@@ -2,7 +2,7 @@
 import { ConclaveError } from '@conclave/client'
 import { type MouseEvent, useCallback, useEffect, useState } from 'react'
 import { explain, joining } from '@/lib/explain'
-import { RoomProvider, useCan, useEntries, useOthers, useRoom, useStatus } from '@/lib/hooks'
+import { RoomProvider, useCan, useEntries, useOthers, useRoom, useSelf, useStatus } from '@/lib/hooks'
 import { Chat } from './chat'
 import { Cursors } from './cursors'
 import { Results } from './results'
@@ -37,7 +37,8 @@ export function Table() {
   const room = useRoom()
   const status = useStatus()
   const canEnd = useCan('end')
-  const people = useOthers().length + 1
+  const [self] = useSelf()
+  const people = new Set([self, ...useOthers()].map(peer => peer?.user)).size // each tab is a peer
   const results = useEntries('result/').map(entry => entry.value)
   const [problem, setProblem] = useState<string>()
   const showError = useCallback((error: ConclaveError) => setProblem(explain(error)), [])

@@ -7,7 +7,7 @@ import { RoomProvider } from './room'
 
 function showError(error: unknown) {
   console.error(error)
-  root.render(<p role="alert">{String(error)}</p>)
+  root.render(<p role="alert">{error instanceof Error ? error.message : String(error)}</p>)
   import.meta.hot?.on('vite:beforeUpdate', () => location.reload()) // try again when a file is saved
 }
 

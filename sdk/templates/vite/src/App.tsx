@@ -9,14 +9,14 @@ type Tell = Dispatch<SetStateAction<string>>
 
 export function App() {
   const [self] = useSelf()
-  const others = useOthers()
+  const people = new Set([self, ...useOthers()].map(peer => peer?.user)).size // a duplicated tab is the same user
   const status = useStatus()
   const [notice, setNotice] = useState('')
   return (
     <>
       <h1>Take a seat</h1>
       <p>
-        You are <b>{self?.name}</b>{self?.role === 'host' && ', the host'}. People here: {others.length + 1}.{' '}
+        You are <b>{self?.name}</b>{self?.role === 'host' && ', the host'}. People here: {people}.{' '}
         <a href="/" target="_blank" rel="noopener">Open a second tab</a> and race for the same seat.
         {import.meta.env.DEV && <> Or <a href="/?host" target="_blank" rel="noopener">enter as the host</a>.</>}
       </p>
@@ -43,15 +43,16 @@ function Seat({ number, tell }: { number: number; tell: Tell }) {
   const canSit = useCan('claim', `seat/${number}`)
   const [self] = useSelf()
   // A duplicated tab is the same user, and can take the seat over.
-  const isInOtherTab = !!self && seat.holder?.user === self.user && seat.holder?.peer !== self.peer
-  const other = isInOtherTab ? 'Yours, in another tab' : (seat.holder?.name ?? 'Taken')
-  const wasInOtherTab = useRef(false)
+  const tab = seat.mine ? 'this' : self && seat.holder?.user === self.user ? 'other' : undefined
+  const other = tab === 'other' ? 'Yours, in another tab' : (seat.holder?.name ?? 'Taken')
+  // A seat is lost if a host frees it, or if its tab is closed.
+  const lastTab = useRef(tab)
   useEffect(() => {
-    const gone = `You no longer have seat ${number}, which you had in another tab.`
-    if (wasInOtherTab.current && !isInOtherTab && !seat.mine) tell(gone)
-    if (isInOtherTab) tell(notice => (notice === gone ? '' : notice))
-    wasInOtherTab.current = isInOtherTab
-  }, [isInOtherTab, seat.mine, number, tell])
+    const gone = `You no longer have seat ${number}`
+    if (tab) tell(notice => (notice.startsWith(gone) ? '' : notice))
+    else if (lastTab.current) tell(lastTab.current === 'this' ? `${gone}.` : `${gone}, which you had in another tab.`)
+    lastTab.current = tab
+  }, [tab, number, tell])
   const [lost, setLost] = useState('')
   useEffect(() => {
     if (!lost || seat.holder) return
@@ -61,7 +62,10 @@ function Seat({ number, tell }: { number: number; tell: Tell }) {
   async function toggle(click: MouseEvent) {
     if (click.detail > 1) return // the second click of a double click would undo the first
     tell('')
-    if (seat.mine) return seat.release()
+    if (seat.mine) {
+      lastTab.current = undefined
+      return seat.release()
+    }
     const { mine, holder } = await seat.take()
     if (mine) return
     const notice = `${holder?.name ?? 'Somebody'} was faster.`

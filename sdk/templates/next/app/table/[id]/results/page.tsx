@@ -1,7 +1,7 @@
 import Link from 'next/link'
 import { notFound } from 'next/navigation'
 import { Results } from '@/components/results'
-import { isTableId } from '@/server/conclave'
+import { isTableId, ownerOf } from '@/server/conclave'
 import { loadResults } from '@/server/results'
 
 export const dynamic = 'force-dynamic'
@@ -10,12 +10,14 @@ export const dynamic = 'force-dynamic'
 export default async function ResultsPage({ params }: { params: Promise<{ id: string }> }) {
   const { id } = await params
   if (!isTableId(id)) notFound()
+  // The saved results need no node, so an outage must not hide them.
+  const hasEnded = await ownerOf(id).then(owner => !owner, () => false)
   const saved = loadResults(id)
   return (
     <main className="panel narrow">
-      <h1>Saved results</h1>
-      {saved ? <Results results={saved.results} /> : <p>No results are saved for this table.</p>}
-      <p>The newest rounds can take a minute to appear here.</p>
+      <h1>{hasEnded ? 'This table has ended, or does not exist' : 'Saved results'}</h1>
+      {saved && <Results results={saved.results} />}
+      {!hasEnded && <p>The newest rounds can take a minute to appear here.</p>}
       <Link href="/">Create a new table</Link>
     </main>
   )
