@@ -71,3 +71,45 @@ func TestRestore_saves_the_room_that_it_has_ended_in_vain(t *testing.T) {
 		t.Errorf("%s; that command says %s; then: %v", failed, out, err)
 	}
 }
+
+func TestRestore_skips_the_rooms_in_which_it_would_change_a_locked_key(t *testing.T) {
+	t.Parallel()
+	cfg := conclavetest.Start(t)
+	h, backup := newClient(t, cfg), filepath.Join(t.TempDir(), "backup")
+	lockedKeys := map[string]string{"a": "changed", "b": "same", "c": "added", "d": "no-entry"}
+	put := func(room, key string, value int) {
+		_, err := h.Put(t.Context(), room, key, value, client.OpenLasting())
+		noError(t, err)
+	}
+	for room := range lockedKeys {
+		for _, key := range []string{"changed", "same", "free"} {
+			put(room, key, 1)
+		}
+	}
+	if out, code := inProcess(t, "snapshot", "save", backup, "--server", cfg.Servers[0]); code != 0 {
+		t.Fatal(out)
+	}
+	for room, locked := range lockedKeys {
+		for _, key := range []string{"changed", "added", "free"} {
+			put(room, key, 2)
+		}
+		_, err := h.Acquire(t.Context(), room, locked, client.TTL(time.Minute))
+		noError(t, err)
+	}
+	out, code := inProcess(t, "snapshot", "restore", backup, "--all", "--replace", "--server", cfg.Servers[0])
+	for _, want := range []string{
+		`locked: "changed" in "default": the key is locked; see conclave locks a; a was not replaced`,
+		`locked: "added" in "default": the key is locked; see conclave locks c; c was not replaced; 2 other rooms were`,
+	} {
+		if code != 1 || !strings.Contains(out, want) {
+			t.Errorf("got exit code %d and %s, want %s", code, out, want)
+		}
+	}
+	for room, want := range map[string]string{"a": "2", "b": "1", "c": "2", "d": "1"} {
+		got, err := h.Get(t.Context(), room, "free")
+		noError(t, err)
+		if string(got.Value) != want {
+			t.Errorf("the free key of %s is %s, want %s", room, got.Value, want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -30,6 +31,8 @@ verified before anything changes. A named room that has a live session is refuse
 --all leaves such rooms unchanged. With --replace, their entries become those of the
 backup, and their other keys are deleted. The session goes on, so its peers, locks and
 bans stay, and versions keep growing. The command warns of settings that it keeps.
+A room in which it would change a locked key is left unchanged. The command names that
+lock, goes on with the other rooms, and then fails.
 
 A backup of another cluster is refused, unless this one was restored or recovered from it.
 
@@ -77,11 +80,12 @@ tokens increasing, see conclave serve --restore.`,
 				return true
 			})
 			var last roomfile.Outcome
+			var locked []*wire.Error
 			explain := func(err error) string {
 				if len(sessions) == 1 {
 					return last.Explain(err)
 				}
-				untried := len(sessions) - len(result.Restored) - len(result.Kept) - 1
+				untried := len(sessions) - len(result.Restored) - len(result.Kept) - len(locked) - 1
 				return fmt.Sprintf("%s; in the order of their names, %d rooms before %s were restored, and %d after it "+
 					"were not tried", last.Explain(err), len(result.Restored), last.Room, untried)
 			}
@@ -90,6 +94,11 @@ tokens increasing, see conclave serve --restore.`,
 					req := restoreRequest(view, s, replace)
 					req.Guard = h.guard("")
 					last, err = roomfile.Fill(ctx, h.HTTP, req)
+					if no, ok := errors.AsType[*wire.Error](err); ok && no.Code == wire.Locked && !last.Partial {
+						no.Message = last.Explain(err)
+						locked = append(locked, no.With("room", s.Room))
+						continue
+					}
 					if err != nil {
 						return err
 					}
@@ -103,8 +112,8 @@ tokens increasing, see conclave serve --restore.`,
 				}
 				return nil
 			})
-			if err != nil {
-				return err
+			if err != nil || locked != nil {
+				return withLocked(cmd, locked, len(result.Restored), err)
 			}
 			return conn.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
 				cli.Row(w, "restored", fmt.Sprintf("%d rooms with %d entries", len(result.Restored), result.Entries))
@@ -124,6 +133,22 @@ tokens increasing, see conclave serve --restore.`,
 	cmd.Flags().BoolVar(&otherCluster, "other-cluster", false,
 		"accept another cluster's backup, although this cluster's fencing tokens may be lower than that one's")
 	return cmd
+}
+
+// withLocked reports the rooms that a lock has kept from being restored. It returns err, or else the last of those.
+func withLocked(cmd *cobra.Command, locked []*wire.Error, restored int, err error) error {
+	if err == nil {
+		last := locked[len(locked)-1]
+		if restored > 0 {
+			last.Message += fmt.Sprintf("; %d other rooms were restored", restored)
+		}
+		locked, err = locked[:len(locked)-1], last
+	}
+	asJSON, _ := cmd.Flags().GetBool("json")
+	for _, no := range locked {
+		report(cmd.ErrOrStderr(), no, asJSON)
+	}
+	return err
 }
 
 func hasSession(room string) error {

@@ -8,10 +8,12 @@ package roomfile
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // Request says what to fill a room with. It is a restore if it has Backup, and otherwise an import.
@@ -49,7 +51,7 @@ type filler struct {
 //     If the undo fails, the former entries are in the RescueFile.
 //   - If a lock, a signal, an outage or the end of the session stops an import, it is Partial. A repeat finishes it.
 //   - A restore is never undone. Once it may have changed the room it is Partial, and the RescueFile has the entries
-//     that it was to replace. If keys stay locked, it writes all others first.
+//     that it was to replace. If keys are locked after its check, and stay so, it writes all others first.
 //
 // A room that has become persistent stays so.
 func Fill(ctx context.Context, h *client.HTTP, req Request) (Outcome, error) {
@@ -216,6 +218,18 @@ func (f *filler) entriesIn(ctx context.Context, store string) (map[string]client
 		}
 	}
 	return keys, nil
+}
+
+// checkLocks refuses a plan that changes a locked key.
+func (f *filler) checkLocks(ctx context.Context, p *plan) error {
+	held, err := f.heldLocks(ctx)
+	for _, c := range changesOf(slices.Concat(p.writes, p.prunes)) {
+		if l := held[entryName{c.Store, c.Key}]; l != nil {
+			return wire.Errorf(wire.Locked, "the key is locked; see conclave locks %s", cli.ShellWords(f.Room)).
+				With("store", l.Store).With("key", l.Key).With("owner", l.Holders[0].Owner).With("fence", l.Holders[0].Fence)
+		}
+	}
+	return err
 }
 
 // heldLocks returns the locks that have a holder.

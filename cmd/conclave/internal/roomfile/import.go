@@ -2,11 +2,8 @@ package roomfile
 
 import (
 	"context"
-	"slices"
 
 	"conclave/client"
-	"conclave/client/wire"
-	"conclave/cmd/conclave/internal/cli"
 )
 
 // importFile writes what differs from the file. It refuses a file that the room cannot hold before it changes an entry.
@@ -44,12 +41,5 @@ func (f *filler) checkImport(ctx context.Context, p *plan, persists bool) error 
 	if err := f.checkFit(ctx, query); err != nil || f.Session.Counts.Locks == 0 {
 		return err
 	}
-	held, err := f.heldLocks(ctx)
-	for _, c := range changesOf(slices.Concat(p.writes, p.prunes)) {
-		if l := held[entryName{c.Store, c.Key}]; l != nil {
-			return wire.Errorf(wire.Locked, "the key is locked; see conclave locks %s", cli.ShellWords(f.Room)).
-				With("store", l.Store).With("key", l.Key).With("owner", l.Holders[0].Owner).With("fence", l.Holders[0].Fence)
-		}
-	}
-	return err
+	return f.checkLocks(ctx, p)
 }

@@ -9,14 +9,14 @@ import (
 	"conclave/client/wire"
 )
 
-// A restore waits for keys that an app has locked in the new session, until it has written nothing for lockWait.
+// A restore waits for keys that an app has locked since it began, until it has written nothing for lockWait.
 const (
 	lockWait  = 10 * time.Second
 	lockPause = 100 * time.Millisecond
 )
 
 // replace gives the live session the backup's entries. The session goes on, so its bans and locks stay, and no version
-// is used twice. If that fails, it saves the entries that the session had.
+// is used twice. It changes nothing if a lock is in its way. If it fails later, it saves the session's former entries.
 func (f *filler) replace(ctx context.Context) error {
 	live := f.Session
 	err := f.checkFit(ctx, client.FitQuery{
@@ -29,7 +29,12 @@ func (f *filler) replace(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f.Prune, f.Partial = true, true
+	f.Prune = true
+	p, _ := f.newPlan(f.File, former)
+	if err := f.checkLocks(ctx, p); err != nil {
+		return err
+	}
+	f.Partial = true
 	err = f.restore(ctx, f.File, former)
 	if err != nil {
 		f.rescue(live, former)

@@ -264,7 +264,8 @@ func (x *trial) checkSuccess(done *Outcome) {
 func (x *trial) checkFailure(done *Outcome, err error) {
 	message := done.Explain(err)
 	says := func(text string) bool { return strings.Contains(message, text) }
-	x.require(x.appHasEnded || x.req.Backup == nil && errors.Is(err, client.ErrLocked), "a needless failure: %s", message)
+	foreseen := x.req.Backup == nil || says("not replaced") && len(x.writes)+x.deletes == 0
+	x.require(x.appHasEnded || foreseen && errors.Is(err, client.ErrLocked), "a needless failure: %s", message)
 	x.require(len(x.writes)+x.deletes == 0 || says("at least") || says("incomplete"), "its writes are not in: %s", message)
 	x.require(x.appHasEnded || done.Written == len(x.writes), "%d writes, but: %s", len(x.writes), message)
 	if !x.req.Replace || x.deletes == 0 {
