@@ -1496,6 +1496,7 @@ paths:
               type: object
               properties:
                 text: {type: string, maxLength: 262144, description: YAML or JSON.}
+                rooms: {type: string, description: "The pattern for which the policy is meant. With it, the result has `reached`."}
               required: [text]
               additionalProperties: false
       responses:
@@ -2259,6 +2260,16 @@ components:
               path: {type: string, description: "The path that a policy test reports, such as `roles.guest.write[1]`."}
               line: {type: integer, format: int64, description: The line number in the text.}
             required: [role, actions, allows, path, line]
+        reached:
+          description: The policy's `limits` that its rooms have reached already, so that users could add nothing.
+          type: array
+          items:
+            type: object
+            properties:
+              limit: {type: string, enum: [rooms, bytes, peers]}
+              max: {type: integer, format: int64, description: The limit without the policy's reserve.}
+              actual: {type: integer, format: int64}
+            required: [limit, max, actual]
     PolicyRemark:
       type: object
       properties:
@@ -4547,7 +4558,11 @@ components:
               leader: {type: boolean}
               applied: {type: integer, format: int64}
               lag: {type: integer, format: int64, description: The number of log entries by which the member lags behind the leader.}
-              last_contact_ms: {$ref: "#/components/schemas/Millis"}
+              last_contact_ms:
+                description: >-
+                  The time since the member's last report. If `applied` is 0, the present leader may have had none, and
+                  the member can have been silent for longer.
+                $ref: "#/components/schemas/Millis"
               disk_ms: {type: number}
               version: {type: string}
               healthy: {type: boolean}

@@ -92,6 +92,14 @@ type PolicyCheck struct {
 	Policy   json.RawMessage `json:"policy,omitempty"` // as it would be stored
 	YAML     string          `json:"yaml,omitempty"`   // the same as YAML
 	Rules    []PolicyRule    `json:"rules,omitempty"`
+	Reached  []ReachedLimit  `json:"reached,omitempty"` // only if the request names the rooms
+}
+
+// ReachedLimit is one of a policy's limits that its rooms have reached already. Max is without the policy's reserve.
+type ReachedLimit struct {
+	Limit  string `json:"limit"`
+	Max    int64  `json:"max"`
+	Actual int64  `json:"actual"`
 }
 
 // PolicyRemark is about a line of the text, from 1. With the line 0 it is about the whole text.

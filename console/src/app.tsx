@@ -67,11 +67,16 @@ function Gate() {
 
 /** A renewed token may be another user's, and what was refused with the old one can be read now. */
 function useRereadAfterRenewal(): void {
-  const { mutate } = useSWRConfig()
+  const { cache, mutate } = useSWRConfig()
   useEffect(() => {
     const signedIn = signIns.get()
-    return token.subscribe(() => signIns.get() === signedIn && void mutate(() => true))
-  }, [mutate])
+    return token.subscribe(() => {
+      if (signIns.get() !== signedIn) return
+      // Only what is shown is read again, so the errors of a page that the sign-in has replaced would stay.
+      for (const key of cache.keys()) cache.set(key, { ...cache.get(key), error: undefined })
+      void mutate(() => true)
+    })
+  }, [cache, mutate])
 }
 
 function Console() {

@@ -1,5 +1,5 @@
 // JSON as the servers have it. A value is named by its place, since only its holder knows the digits of a number that
-// JavaScript has rounded.
+// JavaScript rounds or spells differently.
 import { exactNumber } from '@conclave/client'
 
 /** A member of an object, or an item of an array. */
@@ -51,6 +51,20 @@ export function indent(json: string): string {
     depth += opens ? 1 : -1
     return opens ? token + newLine() : newLine() + token
   })
+}
+
+/** Finds a name that stands twice in one object of a valid JSON text, and the index of its second place. */
+export function findDuplicate(json: string): { name: string; index: number } | undefined {
+  const objects: Set<string>[] = []
+  for (const { 0: token, 1: quoted, 2: colon, index } of json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
+    if (token === '{') objects.push(new Set())
+    if (token === '}') objects.pop()
+    if (!colon) continue
+    const [name, names] = [JSON.parse(quoted!) as string, objects.at(-1)!]
+    if (names.has(name)) return { name, index }
+    names.add(name)
+  }
+  return undefined
 }
 
 /** A part in which two values differ. One of the places may be empty. */

@@ -21,6 +21,7 @@ export interface Member {
   http_addr: string
   voter: boolean
   leader: boolean
+  applied: number
   lag: number
   last_contact_ms: number
   disk_ms: number
@@ -206,6 +207,7 @@ export interface PolicyCheck {
   policy?: { roles: object }
   yaml?: string
   rules?: Rule[]
+  reached?: { limit: keyof Totals; max: number; actual: number }[]
 }
 
 export interface PolicyTest {

@@ -1,6 +1,6 @@
 import { parseJSON } from '@conclave/client'
 import { expect, test } from 'vitest'
-import { differences, indent, oneLine, type Place, sides } from '../src/json.js'
+import { differences, findDuplicate, indent, oneLine, type Place, sides } from '../src/json.js'
 
 const place = (json: string): Place => [parseJSON(`{"value":${json}}`), 'value']
 
@@ -30,4 +30,12 @@ test.each([
 ])('the differences of %s and %s', (before, after, want) => {
   const found = differences(place(before), place(after), 2)
   expect(found.map(difference => [difference.path, ...sides(difference)].join(' '))).toEqual(want)
+})
+
+test.each([
+  ['{"a":1,"b":{"a":2},"c":[{"a":3},{"a":4}]}', undefined],
+  [String.raw`{"a":"\"a\":","b":"}","\u0061" :2}`, { name: 'a', index: 22 }],
+  ['[{"a":{"b":1},"b":2,"a":3}]', { name: 'a', index: 20 }],
+])('the duplicate field of %s', (json, want) => {
+  expect(findDuplicate(json)).toEqual(want)
 })

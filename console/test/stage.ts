@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { joinRoom, type Room, type RoomOptions } from '@conclave/client'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { startBrowser } from '../../sdk/test/browser.js'
-import { Cluster } from '../../sdk/test/cluster.js'
+import { Cluster, sleep } from '../../sdk/test/cluster.js'
 import { Network } from '../../sdk/test/flaky.js'
 import type { Cluster as Status } from '../src/shapes.js'
 
@@ -83,6 +83,10 @@ export class Stage {
     const [answer] = await once(sent.end(typeof body === 'string' ? body : JSON.stringify(body)), 'response')
     let text = ''
     for await (const part of answer.setEncoding('utf8')) text += part
+    if (answer.statusCode === 429) {
+      await sleep(JSON.parse(text).details.retry_after_ms) // an overloaded node has not applied it
+      return this.api(method, path, body, node)
+    }
     if (answer.statusCode >= 300) throw new Error(`${method} ${path}: ${text}`)
     return JSON.parse(text)
   }

@@ -39,11 +39,21 @@ func (s *Handlers) CheckPolicy(c *gin.Context, in *web.Input) error {
 	if !o.Has("text") {
 		o.Refuse("text", "is missing")
 	}
+	rooms, named := o.Str("rooms")
+	if named && !protocol.ValidPattern(rooms) {
+		o.Refuse("rooms", "must be a room, or a prefix followed by *")
+	}
 	o.Done()
 	if err := s.requireOperator(c, in); err != nil {
 		return err
 	}
-	return web.Answer(c, http.StatusOK, s.node.View().Rev(), protocol.Marshal(CheckPolicyText(text)))
+	v, check := s.node.View(), CheckPolicyText(text)
+	if policy, err := access.Parse(check.Policy); err == nil && named {
+		for _, limit := range v.WouldReach(rooms, policy) {
+			check.Reached = append(check.Reached, wire.ReachedLimit(limit))
+		}
+	}
+	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(check))
 }
 
 func CheckPolicyText(text string) (out wire.PolicyCheck) {

@@ -31,7 +31,8 @@ export function NodePicture({ cluster }: { cluster: Cluster }) {
 
 /** Says how closely a member follows the leader. */
 function following(member: Member): [level: string, words: string] {
-  if (!member.healthy) return ['bad', `silent for ${span(member.last_contact_ms)}`]
+  // A leader that has had no report of a member counts from its own election.
+  if (!member.healthy) return ['bad', `silent for ${member.applied ? '' : 'at least '}${span(member.last_contact_ms)}`]
   if (member.lag === 0) return ['good', 'in step']
   return [member.reach === 'catching up' ? 'warn' : 'good', `${some(member.lag, 'entry', 'entries')} behind`]
 }

@@ -6,6 +6,7 @@ import { Ask } from '../ui/acts.js'
 import { Failure, Field, verbatim } from '../ui/parts.js'
 import { Text } from '../ui/text.js'
 import { LockoutWarning, useEffectOfChange } from './lockout.js'
+import { ReachedWarning, useReached } from './reached.js'
 import { checkPolicy } from './reads.js'
 
 /** A change counts only if the policy is still the one that the operator has seen. Revision 0 means none. */
@@ -43,6 +44,7 @@ interface SetPolicyProps {
 
 export function SetPolicy({ rooms, text, rev, rules, done }: SetPolicyProps) {
   const { lockout, error } = useEffectOfChange(rooms, rules)
+  const reached = useReached(rooms, text)
   const closes = lockout?.closes
   const run = async () => {
     const body = oneLine([await checkPolicy(text), 'policy'], Infinity)
@@ -59,12 +61,13 @@ export function SetPolicy({ rooms, text, rev, rules, done }: SetPolicyProps) {
     <Ask
       title={title}
       confirm={closes ? 'Close the rooms' : 'Set the policy'}
-      danger={closes}
-      disabled={!lockout}
+      danger={closes || !!reached.data?.length}
+      disabled={!lockout || !reached.data}
       run={run}
     >
       <LockoutWarning lockout={lockout} />
-      <Failure error={error} />
+      <ReachedWarning reached={reached.data} />
+      <Failure error={error ?? reached.error} />
       <p>It takes effect at once, on all nodes.</p>
       <p>The nodes keep no comments, and sort the lines.</p>
     </Ask>

@@ -23,8 +23,8 @@ export function policyOf(room: string, policies: Policy[]): Policy | undefined {
 }
 
 /** The node reads the text, so that the page takes exactly what `conclave policy set` takes. */
-export const checkPolicy = (text: string): Promise<PolicyCheck> =>
-  ask('/v1/policy/check', { method: 'POST', body: { text } })
+export const checkPolicy = (text: string, rooms?: string): Promise<PolicyCheck> =>
+  ask('/v1/policy/check', { method: 'POST', body: { text, rooms } })
 
 /** The check of a text. Until that is there, this has the check of the text before. */
 export function useCheck(text: string | undefined) {

@@ -1,13 +1,12 @@
-// What an operator does to the people and locks of a room.
+// What an operator does to the people of a room.
 import type { ConclaveError, Peer } from '@conclave/client'
-import { act, ask, path, stale, useRead, withQuery } from '../api.js'
+import { act, ask, path, withQuery } from '../api.js'
 import { useCaller } from '../caller.js'
-import type { Holder, Lock, Locks, Owner, PolicyTest, Sessions } from '../shapes.js'
+import type { Owner, PolicyTest, Sessions } from '../shapes.js'
 import { checkedJson } from '../ui/acts.js'
 import { Check, Failure, Field, verbatim } from '../ui/parts.js'
-import { Key, printable, Text } from '../ui/text.js'
+import { printable, Text } from '../ui/text.js'
 import { AskInRoom, type InRoom, inSession, useSession } from './dialog.js'
-import { replicaOf } from './replica.js'
 import { nameOf } from './watch.js'
 
 /** Backends often share a user or an address, so their names end with the start of the id that the API shows. */
@@ -51,8 +50,7 @@ export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
       throw new Error(`The message was not sent, because ${nameOf(to)} ${why}.`)
     }
     if (to && test && !test.allowed) {
-      const why = `the policy does not let ${nameOf(to)} receive the topic ${field('topic')}`
-      throw new Error(`The message was not sent, because ${why}.`)
+      throw new Error(`The message was not sent, because ${nameOf(to)} would not receive it: ${test.reason}`)
     }
     await act('POST', path`/v1/rooms/${room}/messages`, { body, headers })
     if (present?.state !== 'detached') return `The message is sent.${caveat}`
@@ -111,73 +109,6 @@ export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
           {info && (info.lasting ? 'for 24 hours' : 'until the session ends')}
         </Check>
       )}
-    </AskInRoom>
-  )
-}
-
-/** In ms. A request that leaves this long before the end of a delay is very likely to arrive in time. */
-const delayMargin = 3000
-
-/** Without a fence, a break ends every grant. This throws if the delay may be over when the break arrives. */
-function checkDelay({ holders, delay_ends_in_ms: left }: Lock): void {
-  if (holders.length > 0) throw new Error('The delay is over, and somebody holds the lock now. Nothing was broken.')
-  if (!left) throw new Error('The delay is over, or the leader has not said when it ends. Nothing was broken.')
-  if (left < delayMargin) throw new Error('The delay ends by itself in a moment. Nothing was broken.')
-}
-
-/** Ends the grant that the operator has seen, and no later one. Without a holder, it ends the lock's delay. */
-export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock; holder?: Holder }) {
-  const target = path`/v1/rooms/${room}/locks/${lock.store}/${lock.key}`
-  const run = async () => {
-    if (!holder) checkDelay(await ask<Lock>(target))
-    const breaking = withQuery(target, { break: true, fence: holder?.fence })
-    await act('DELETE', breaking, { headers: inSession(session) }).catch((error: ConclaveError) => {
-      if (!holder || error.code !== 'not_holder') throw error
-      throw new Error(`Nothing was broken, because ${ownerName(holder)} no longer holds the lock.`)
-    })
-    return `The lock of ${printable(lock.key)} is broken.`
-  }
-  // Only the list of locks has the names of the waiters.
-  const query = { who: true, prefix: `${lock.store}/${lock.key}`, limit: 1 }
-  const listed = useRead<Locks>(stale(path`/v1/rooms/${room}/locks`, query), 1000).data?.locks
-  const live = listed?.find(({ key }) => key === lock.key) ?? lock
-  const next = live.queue[0]
-  const replica = replicaOf(holder)
-  // Only greater fences prove this, because the response may be older than the grant.
-  const hasPassedOn = !!holder && live.holders.length > 0 && live.holders.every(({ fence }) => fence > holder.fence)
-  const title = (
-    <>
-      Break the lock of <Key store={lock.store} name={lock.key} />?
-    </>
-  )
-  return (
-    <AskInRoom room={room} session={session} title={title} confirm="Break the lock" danger run={run}>
-      <p>
-        {holder ? (
-          <>
-            <Text>{ownerName(holder)}</Text> loses it, and writes with fence {holder.fence} are refused from now on.
-            While nobody holds the lock, anybody who may write the key can.
-          </>
-        ) : (
-          'Its delay ends now, although the last holder may still be at work.'
-        )}{' '}
-        {next ? (
-          <>
-            <Text>{ownerName(next)}</Text> is next in the queue.
-          </>
-        ) : (
-          replica === undefined && 'Nobody waits for it.'
-        )}
-      </p>
-      {replica !== undefined && (
-        <p>
-          The replica <Text>{replica}</Text> serves this room, and will stop its handler. A replica will then take the
-          room again, perhaps the same one.
-        </p>
-      )}
-      <div role="status">
-        {hasPassedOn && <p className="note warn">The lock has a new holder, who would keep it. Look at it again.</p>}
-      </div>
     </AskInRoom>
   )
 }

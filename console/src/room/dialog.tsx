@@ -1,5 +1,6 @@
 // An act in a room is meant for the session that the operator has seen, and not for the next one of the room.
 import type { ConclaveError } from '@conclave/client'
+import type { ReactNode } from 'react'
 import useSWR from 'swr'
 import { ask, path, stale } from '../api.js'
 import type { RoomInfo } from '../shapes.js'
@@ -22,15 +23,23 @@ export function useSession({ room, session }: InRoom) {
   return useSWR<RoomInfo | null, ConclaveError>(['session', room, session], read, { refreshInterval: 1000 })
 }
 
+interface Props extends InRoom, Omit<AskProps, 'children'> {
+  /** What the act would do. It is shown only while the session lasts. */
+  effect?: ReactNode
+  children?: ReactNode
+}
+
 /** The dialog of an act in a room. When the session ends, it says so, and keeps what was typed. */
-export function AskInRoom({ room, session, children, ...props }: InRoom & AskProps) {
+export function AskInRoom({ room, session, effect, children, ...props }: Props) {
   const ended = useSession({ room, session }).data === null
   return (
     <Ask {...props} disabled={props.disabled || ended} basis={ended ? 'ended' : props.basis}>
-      {ended && (
+      {ended ? (
         <p className="note warn" role="status">
           <strong>The room has ended.</strong> Its people have left, and its keys and locks are deleted.
         </p>
+      ) : (
+        effect
       )}
       {children}
     </Ask>

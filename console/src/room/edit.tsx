@@ -75,6 +75,7 @@ export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry
   const load = useCallback(() => {
     send(`${address}?raw`, { headers: inSession(session) }).then(
       answer => {
+        setError(undefined)
         setText(indent(answer.text.trim()))
         setRev(Number(/\d+/.exec(answer.headers.get('ETag') ?? '')?.[0]))
       },
@@ -175,7 +176,9 @@ export function AddKey({ room, session }: InRoom) {
   )
 }
 
-export function DeleteKey({ rev, ...target }: Target & { rev: number }) {
+export function DeleteKey({ entry, ...target }: Target & { entry: Entry }) {
+  const { rev } = entry
+  const present = usePresent(keyPath(target), target.session, entry)
   const run = async () => {
     await act('DELETE', keyPath(target), { headers: { ...inSession(target.session), 'If-Match': `"${rev}"` } }).catch(
       explain(
@@ -190,9 +193,16 @@ export function DeleteKey({ rev, ...target }: Target & { rev: number }) {
       Delete <Key store={target.store} name={target.name} />?
     </>
   )
-  return (
-    <AskInRoom room={target.room} session={target.session} title={title} confirm="Delete the key" danger run={run}>
+  const effect =
+    present?.rev === rev ? (
       <p>Everybody in the room sees it go. It is deleted only if it still has the value that you have seen.</p>
-    </AskInRoom>
+    ) : (
+      <p className="note warn" role="status">
+        {present ? 'This key was changed meanwhile, and would stay. Look at it again.' : 'This key is gone already.'}
+      </p>
+    )
+  const { room, session } = target
+  return (
+    <AskInRoom room={room} session={session} title={title} effect={effect} confirm="Delete the key" danger run={run} />
   )
 }

@@ -109,6 +109,10 @@ const statusWords = {
   empty: 'No session. Watching on',
 }
 
+/** An empty room has no end while it has a lock that is not passive. */
+const isKeptByLock = ({ lasting, ends_at, counts }: RoomInfo): boolean =>
+  !lasting && !ends_at && counts.peers === 0 && counts.locks > 0
+
 function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo }) {
   const cluster = useCluster().data
   const { session } = seen
@@ -149,6 +153,7 @@ function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo 
                     : ` unless ${info.idle_timeout_ms ? 'it is used' : 'somebody joins'}`}
                 </span>
               )}
+              {isKeptByLock(info) && <span>kept open by a backend's lock</span>}
               <span>session {info.session}</span>
             </>
           )}

@@ -120,7 +120,7 @@ function Details(props: {
             <ActButton on={key} opens={<ChangeValue {...target} entry={entry} watch={watch} />}>
               Change
             </ActButton>
-            <ActButton on={key} kind="danger" opens={<DeleteKey {...target} rev={entry.rev} />}>
+            <ActButton on={key} kind="danger" opens={<DeleteKey {...target} entry={entry} />}>
               Delete
             </ActButton>
           </>

@@ -118,20 +118,20 @@ export function EndRoom({ room, session, peers }: InRoom & { peers: number }) {
       End <Text>{room}</Text>?
     </>
   )
-  return (
-    <AskInRoom room={room} session={session} title={title} confirm="End the room" danger run={run}>
-      {live !== null && (
-        <p>
-          {people ? `${some(people, 'person is', 'people are')} in it, and will be disconnected.` : 'Nobody is in it.'}{' '}
-          All its keys and locks are deleted. This cannot be undone.
+  const effect = (
+    <>
+      <p>
+        {people ? `${some(people, 'person is', 'people are')} in it, and will be disconnected.` : 'Nobody is in it.'}{' '}
+        All its keys and locks are deleted. This cannot be undone.
+      </p>
+      {replicas.map(replica => (
+        <p key={replica}>
+          The replica <Text>{replica}</Text> is serving it, and will stop its handler.
         </p>
-      )}
-      {live !== null &&
-        replicas.map(replica => (
-          <p key={replica}>
-            The replica <Text>{replica}</Text> is serving it, and will stop its handler.
-          </p>
-        ))}
-    </AskInRoom>
+      ))}
+    </>
+  )
+  return (
+    <AskInRoom room={room} session={session} title={title} effect={effect} confirm="End the room" danger run={run} />
   )
 }

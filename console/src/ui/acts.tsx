@@ -15,6 +15,7 @@ import {
 import { useSWRConfig } from 'swr'
 import { refusal } from '../api.js'
 import { sentence } from '../format.js'
+import { findDuplicate } from '../json.js'
 import { addressRefusal, renewChecked } from '../new-token.js'
 import { Signal, useSignal } from '../signal.js'
 import { pastedToken, signIns, token } from '../token.js'
@@ -208,39 +209,41 @@ export function Ask({ title, confirm, danger, wide, disabled, basis, run, childr
       <form className="form" onSubmit={submit} onInput={typed}>
         <h2 id={id}>{title}</h2>
         {children}
-        {error && (
-          <p className="note bad" role="alert">
-            <Outcome error={error} />
-            {mayBeDone && error.retry !== 'unknown' && <strong> Your earlier attempt may have worked.</strong>}
-          </p>
-        )}
-        <AddressRefusal />
-        {needsToken && (
-          <Field
-            label="New token"
-            hint="Yours has expired or is refused. Run conclave console with --print, and paste what it prints."
-          >
-            <input name="token" type="password" required autoComplete="off" />
-          </Field>
-        )}
-        {warned && (
-          <p className="note warn" role="alert">
-            What you have typed is not saved. Press Esc again to discard it.
-          </p>
-        )}
-        <div className="buttons">
-          <button type="button" onClick={() => dialog.current?.close()}>
-            {busy || mayBeDone ? 'Close' : 'Cancel' /* what was sent cannot be taken back */}
-          </button>
-          <button
-            type="submit"
-            className={danger ? 'primary danger' : 'primary'}
-            disabled={disabled && !needsToken}
-            aria-busy={busy}
-          >
-            {confirm}
-          </button>
-        </div>
+        <footer>
+          {error && (
+            <p className="note bad" role="alert">
+              <Outcome error={error} />
+              {mayBeDone && error.retry !== 'unknown' && <strong> Your earlier attempt may have worked.</strong>}
+            </p>
+          )}
+          <AddressRefusal />
+          {needsToken && (
+            <Field
+              label="New token"
+              hint="Yours has expired or is refused. Run conclave console with --print, and paste what it prints."
+            >
+              <input name="token" type="password" required autoComplete="off" />
+            </Field>
+          )}
+          {warned && (
+            <p className="note warn" role="alert">
+              What you have typed is not saved. Press Esc again to discard it.
+            </p>
+          )}
+          <div className="buttons">
+            <button type="button" onClick={() => dialog.current?.close()}>
+              {busy || mayBeDone ? 'Close' : 'Cancel' /* what was sent cannot be taken back */}
+            </button>
+            <button
+              type="submit"
+              className={danger ? 'primary danger' : 'primary'}
+              disabled={disabled && !needsToken}
+              aria-busy={busy}
+            >
+              {confirm}
+            </button>
+          </div>
+        </footer>
       </form>
     </dialog>
   )
@@ -274,8 +277,13 @@ export const typedName = (text: string, first?: string | null): string => (text 
 export function checkedJson(text: string): string {
   try {
     JSON.parse(text)
-    return text
   } catch (error) {
     throw new Error(`This is not JSON. A string needs "quotes". ${(error as Error).message}`)
   }
+  // The node refuses this too, but counts from the start of the request, which has more than the typed text.
+  const duplicate = findDuplicate(text)
+  if (!duplicate) return text
+  const lines = text.slice(0, duplicate.index).split('\n')
+  const place = `line ${lines.length}, column ${[...lines.at(-1)!].length + 1}`
+  throw new Error(`The field ${JSON.stringify(duplicate.name)} stands twice in one object. See ${place}.`)
 }

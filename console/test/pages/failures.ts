@@ -54,6 +54,7 @@ test('a room misses nothing when the leader is killed, and leads to another node
   await press(page.getByRole('link', { name: 'Cluster' }))
   await sees(page.getByRole('main'), `n${leader + 1}: nothing listens at`)
   await sees(page.getByRole('article', { name: `n${leader + 1}` }), 'not running')
+  await sees(page.getByRole('main'), 'silent for at least') // the new leader has never heard from it
   await sees(page.getByRole('status'), 'no voter may fail now')
   await page.emulateMedia({ colorScheme: 'dark' })
   await expectAccessible(page)

@@ -214,7 +214,7 @@ test('a message that the policy keeps from its recipient is not reported as deli
     await send('notice')
   }
   await writeToGus()
-  await sees(dialog.getByRole('alert'), 'not sent, because the policy does not let Gus receive the topic notice.')
+  await sees(dialog.getByRole('alert'), /not sent, because Gus would not receive it: .*guest.*receive/)
   await shot(page, 'message-refused')
   await send('chat')
   await sees(toast(page), /^The message is sent\.$/)

@@ -181,7 +181,7 @@ test('an operator who ends the delay of a lock does not take it from its next ho
   expect((await stage.api('GET', lock)).holders).toHaveLength(1)
 })
 
-test('the Break dialog says when the lock has got a new holder', async () => {
+test('the Break dialog says when the lock is free, or has got a new holder', async () => {
   const lock = '/v1/rooms/passed/locks/default/stage'
   await stage.api('PUT', '/v1/rooms/passed')
   await stage.api('POST', lock, { ttl_ms: 600_000 })
@@ -189,9 +189,13 @@ test('the Break dialog says when the lock has got a new holder', async () => {
   await switchToAct(page)
   await press(button(page, /^Break/))
   await stage.api('DELETE', `${lock}?break`)
+  const dialog = page.getByRole('dialog')
+  await sees(dialog, 'no longer holds the lock. Nobody holds it now.')
+  expect(await dialog.textContent()).not.toContain('loses it')
   await stage.api('POST', lock, { ttl_ms: 600_000 })
-  await sees(page.getByRole('dialog'), 'The lock has a new holder')
+  await sees(dialog, 'Whoever holds it now would keep it.')
   await stage.api('DELETE', '/v1/rooms/passed')
+  await sees(dialog, /^Break the lock of stage\?The room has ended\.[^.]*\.CancelBreak the lock$/)
 })
 
 test('a room that a replica serves says so, and hides the races that other replicas have lost', async () => {

@@ -146,12 +146,21 @@ export const unround = (holder: Obj, member: string): unknown =>
 /** Like `JSON.stringify`, with the digits of `unround`. */
 export const stringify = (value: object) => JSON.stringify(value).replace(RegExp(`"${marker}([-+.\\w]+)"`, 'g'), '$1')
 
+/** Whether `parse` also notes numbers that JavaScript only spells differently, like 2.500 and -0. */
+export let keepsSpelling = false
+
+/** For the console, which shows values as they are stored, and writes none back. */
+export function keepSpelling() {
+  keepsSpelling = true
+}
+
 /** Parses an object in JSON, such as an HTTP response, and notes the numbers that it has to round. */
 export function parse(text: string): Obj {
-  if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text)
+  if (!keepsSpelling && !/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text)
+  const normal = keepsSpelling ? String : decimal
   let found = false
   const marked = text.replace(tokens, token => {
-    if (token[0] === '"' || decimal(token) === decimal(String(Number(token)))) return token
+    if (token[0] === '"' || normal(token) === normal(String(Number(token)))) return token
     found = true
     return `{"${marker}":"${token}"}`
   })

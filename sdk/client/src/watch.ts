@@ -1,5 +1,5 @@
 import { badRequest } from './errors.js'
-import { copy, type Obj } from './json.js'
+import { copy, keepsSpelling, type Obj } from './json.js'
 import { presenceTopic } from './presence.js'
 import type { Place } from './transaction.js'
 
@@ -60,7 +60,7 @@ export class Watch {
     this.isThrottled = !!interval
     this.hello = {
       watch: patterns || topics ? filters : [{}],
-      deltas: true,
+      deltas: !keepsSpelling, // a delta keeps only the digits of rounded numbers
       rights: true,
       kept: true,
       kept_last: messages,

@@ -115,9 +115,17 @@ func printStatus(w io.Writer, s *wire.Cluster) {
 		own := m.ID == s.ID
 		cli.Row(w, m.ID, cli.MemberRole(m), state(m), canStop(m), m.PeerAddr,
 			known(m.HTTPAddr != "", m.HTTPAddr), known(led || own, m.Applied),
-			known(led, m.Lag), known(led, fmt.Sprintf("%d ms", m.LastContactMs)),
+			known(led, m.Lag), known(led, contact(m)),
 			known(m.DiskMs > 0, fmt.Sprintf("%.1f ms", m.DiskMs)), known(m.Version != "", m.Version))
 	}
+}
+
+// contact is the time since a member's last report. A leader that has had none counts from its own election.
+func contact(m wire.Member) string {
+	if !m.Healthy && m.Applied == 0 {
+		return fmt.Sprintf(">%d ms", m.LastContactMs)
+	}
+	return fmt.Sprintf("%d ms", m.LastContactMs)
 }
 
 // lastBackup returns the newest scheduled backup of any member.
