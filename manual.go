@@ -7,6 +7,7 @@ import (
 
 //go:embed README.md CHANGELOG.md SECURITY.md
 //go:embed docs/*.md docs/*.png docs/*.svg docs/guides/*.md docs/guides/*.go docs/reference/*.md
+//go:embed docs/contributing/writing-a-client.md
 //go:embed deploy/README.md deploy/proxies deploy/systemd deploy/kubernetes deploy/prometheus deploy/grafana
 //go:embed deploy/docker/compose.yaml deploy/login-services.yaml
 //go:embed sdk/README.md sdk/client/README.md sdk/react/README.md sdk/server/README.md sdk/testing/README.md

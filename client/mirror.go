@@ -190,7 +190,8 @@ func (m *Mirror) Rev() uint64 { m.mu.RLock(); defer m.mu.RUnlock(); return m.rev
 // Session is the id of the room's session, "" while it has none.
 func (m *Mirror) Session() string { m.mu.RLock(); defer m.mu.RUnlock(); return m.session }
 
-// Get returns an entry; ok is false if the key does not exist.
+// Get returns an entry; ok is false if the key does not exist, and also if the Mirror's filters do not select it.
+// [Mirror.Lookup] tells the two apart.
 func (m *Mirror) Get(key string, in ...StoreOption) (entry Entry, ok bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -17,6 +17,7 @@ export const keywords: Record<string, string> = {
   'backups.html#back-up': 'backup, automatic backups, export data, snapshot',
   'backups.html#restore-a-backup': 'import data, deleted by accident',
   'cli.html#configuration-file-and-environment-variables': 'configure the server, config file',
+  'cli.html#templates': 'Next.js template, starter app, scaffold',
   'cli.html#dev': 'run on my laptop, run locally, local development, localhost, test on a phone',
   'clients.html#concurrent-writes-and-transactions':
     'compare-and-swap, CAS, difference between set and change, two users edit at the same time, race condition, overwrite, conflict resolution, several keys atomically, batch',
@@ -75,6 +76,7 @@ export const keywords: Record<string, string> = {
     'the host leaves, sleep, idle user, timeout, grace period, user closes the tab, detect a disconnect, ghost users',
   'limits.html#limits':
     'how many people in one room, value too big, storage per room, length of a chat message, max participants, users per room, room size, number of keys, message size, payload, too large',
+  'reference/limits.html#profiles': '100ms profile, realtimekit profile, daily profile, large profile',
   'limits.html#cluster-wide-limits': 'how many rooms, number of rooms',
   'limits.html#rate-limits':
     'how often can a client write, debounce, flood, throttling, too many requests, 429, writes per second',
@@ -138,6 +140,7 @@ export const keywords: Record<string, string> = {
   'webhooks.html#what-a-receiver-gets':
     'attendance report, who attended, room started or ended event, webhook events, payload, when a session ends',
   'webhooks.html#delivery': 'webhook retries, endpoint is down, failed webhook',
+  'writes.html#writes-and-transactions': 'ifVersion, ifRev, conditional write',
   'writes.html#writes': 'append to a list or array, update one field, nested object, partial update',
   'source/sdk/index.html#install': 'npm package, add the SDK to an existing app, yarn, pnpm',
   'source/sdk/client/index.html#conclaveclient':

@@ -40,7 +40,7 @@ type Matches = Map<number, { score: number; terms: string[] }>
 
 /** These pages and sections repeat the words of the others, and are rarely what a question is about. */
 const secondary =
-  /^(reference\/(?!errors)|testing|index|source\/CHANGELOG)|#(from-010|work.*-package|random-hist|tests$|development|what-.*-tested)/
+  /^(reference\/(?!errors)|contributing|testing|index|source\/CHANGELOG)|#(from-010|work.*-package|random-hist|tests$|development|what-.*-tested)/
 
 /** These are about one language, vendor, release or feature, and answer a question only if it names that subject. */
 const special =

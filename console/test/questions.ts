@@ -1,6 +1,9 @@
 /** Questions in an engineer's own words, with the sections that answer them. One must be among the first three results. */
 export const questions: Record<string, string[]> = {
   'close poll at deadline': ['tasks.html#close-a-poll-at-a-deadline'],
+  'next.js template': ['cli.html#templates', 'reference/commands.html#conclave-new'],
+  '100ms profile': ['reference/limits.html#profiles'],
+  ifVersion: ['writes.html#writes-and-transactions'],
   'live results': ['tasks.html#show-live-results'],
   'who is online': ['tasks.html#show-who-is-online'],
   'max participants': ['limits.html#limits'],

@@ -27,6 +27,8 @@ func get(h http.Handler, target string, headers ...string) *httptest.ResponseRec
 
 var reference = regexp.MustCompile(`<(\w+) [^<>]*?(?:href|src)="([^"]*)"`)
 
+var elementID = regexp.MustCompile(` id="[^"]*"`)
+
 // It follows every link from the contents on, below the prefix of a proxy.
 func TestSite_EveryLinkResolvesAndEveryPageIsInTheNavigation(t *testing.T) {
 	const prefix = "/proxy/docs/"
@@ -53,6 +55,15 @@ func TestSite_EveryLinkResolvesAndEveryPageIsInTheNavigation(t *testing.T) {
 			case !strings.Contains(body(target.Path), ` id="`+target.Fragment+`"`) && target.Fragment != "":
 				t.Errorf("%s links to %s, which has no such heading", queue[0], m[2])
 			}
+		}
+	}
+	for p, text := range bodies {
+		seen := map[string]bool{}
+		for _, id := range elementID.FindAllString(text, -1) {
+			if seen[id] && path.Ext(p) == ".html" {
+				t.Errorf("%s has two elements with%s", p, id)
+			}
+			seen[id] = true
 		}
 	}
 	navigation, _, _ := strings.Cut(body(prefix), "<main")
