@@ -547,7 +547,8 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
     end(): Promise<void>;
     /**
      * Removes a peer from the room. It needs the `remove_peer` permission, which hosts have. If the servers check tokens,
-     * the peer's user is banned until the session ends, and all of that user's peers are removed.
+     * the peer's user is banned until the session ends, or for 24 hours in a persistent room, and all of that user's
+     * peers are removed.
      *
      * @param peer - The peer's id, such as `room.others[0].peer`.
      * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.

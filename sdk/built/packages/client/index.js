@@ -97,8 +97,9 @@ function isRounded(holder, member, least = 0) {
 
 function parse(text) {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text);
+  const normal = decimal;
   let found = !1;
-  const marked = text.replace(tokens, token => '"' === token[0] || decimal(token) === decimal(String(Number(token))) ? token : (found = !0, 
+  const marked = text.replace(tokens, token => '"' === token[0] || normal(token) === normal(String(Number(token))) ? token : (found = !0, 
   `{"${marker}":"${token}"}`));
   const frame = JSON.parse(marked);
   return found && unmark(frame), frame;
