@@ -1,10 +1,12 @@
 import asyncio
 import contextlib
+import time
 
 import pytest
 from nodes import PATIENCE, Proxy, token, until
 
 import conclave
+from conclave._http_async import AsyncTransport
 from conclave._room_updates import Sessions
 
 
@@ -178,6 +180,40 @@ async def test_a_watch_leaves_a_node_that_has_fallen_silent(node, name, caplog):
         node.client.room(f"{name}/later").open()
         assert (await anext(updates)).room == f"{name}/later"
     assert f"{proxy.url} has fallen silent" in caplog.records[0].getMessage()
+
+
+async def test_a_watch_logs_that_it_cannot_connect_before_its_timeout(dead_server, caplog, monkeypatch):
+    monkeypatch.setattr("conclave._watch_rooms._PROMPT_RESUME", 0.2)
+    async with conclave.AsyncClient(dead_server, timeout=10 * PATIENCE) as client:
+        waiting = asyncio.ensure_future(anext(client.watch_rooms("a/")))
+        await until(lambda: caplog.records)
+        waiting.cancel()
+        await asyncio.wait([waiting])
+    assert ["cannot connect, and keeps trying" in record.getMessage() for record in caplog.records] == [True]
+
+
+async def test_a_replica_asks_for_many_rooms_in_full_batches(node, name, monkeypatch):
+    sizes, started = [], []
+    send = AsyncTransport._send
+
+    async def counting(self, server, message, timeout):
+        sizes.append((message.data or b"").count(b'"passive"'))
+        return await send(self, server, message, timeout)
+
+    async def handler(room, held):
+        time.sleep(0.02)  # noqa: ASYNC251
+        started.append(room)
+        await held.set("owner", 1)  # the watch reports this while other starts are queued
+        await asyncio.Event().wait()
+
+    async with conclave.AsyncClient(node.servers, timeout=PATIENCE) as client:
+        await asyncio.gather(*(client.room(f"{name}/{i}").open() for i in range(70)))
+        monkeypatch.setattr(AsyncTransport, "_send", counting)
+        serving = asyncio.create_task(client.serve_rooms(f"{name}/", handler, capacity=48, ttl=600))
+        await until(lambda: len(started) == 48)
+        serving.cancel()
+        await asyncio.wait([serving])
+    assert len([size for size in sizes if size]) <= 8  # three, or more if the rooms arrive in several chunks
 
 
 def test_each_gap_is_an_update():

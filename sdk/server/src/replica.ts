@@ -76,7 +76,9 @@ export class Replica {
   /** Asks for vacant rooms while there is space, and reports the load. */
   private update(): void {
     const { rooms, turns, closed, settings } = this
-    while (turns.size < settings.capacity && turns.size - this.serving < mostAsking && !closed.aborted) {
+    // The requests wait for the last queued start, so that they share a batch.
+    const mayAsk = !closed.aborted && !this.starts.queued
+    while (mayAsk && turns.size < settings.capacity && turns.size - this.serving < mostAsking) {
       const room = rooms.choose(turns.size / settings.capacity)
       if (typeof room === 'number') {
         clearTimeout(this.wake)
@@ -126,7 +128,7 @@ export class Replica {
       if (this.closed.aborted || turn.signal.aborted || room.hasEnded) return 'stopped'
       this.serving++
       this.rooms.start(room)
-      if (!this.starts.queued) this.update() // only now, so that the next requests share a batch
+      this.update()
       await turn.run(this.handler)
       return turn.signal.aborted ? 'stopped' : 'passed'
     })

@@ -137,7 +137,7 @@ export class EventWatch<F extends { events?: unknown }, Update> {
       if (isFinalRefusal(error) && !mayBeStale && !outwaits) throw error
       const pause = (outwaits ? revokedFor : Number(error.details.retry_after_ms ?? 0)) + backoff(this.failures++)
       if (!this.lastId && age() + pause >= options.timeout) throw error
-      if (this.lastId) this.noteOutage(error)
+      this.noteOutage(error)
       await unlessAborted(this.signal, sleep(pause))
     }
   }
@@ -145,7 +145,8 @@ export class EventWatch<F extends { events?: unknown }, Update> {
   /** It takes a timer, because the next attempt, or its token function, may hang. */
   private noteOutage(cause: ConclaveError): void {
     const delay = cause instanceof Silence ? 0 : promptResume
-    const log = () => this.warn(`is interrupted, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`)
+    const state = this.lastId ? 'is interrupted' : 'cannot connect'
+    const log = () => this.warn(`${state}, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`)
     this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, delay) }
   }
 

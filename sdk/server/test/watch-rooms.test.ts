@@ -166,6 +166,43 @@ test('a watch leaves a node that has fallen silent, and stays on one that is onl
   expect(vi.getTimerCount()).toBe(0)
 })
 
+test('a replica asks for many rooms in full batches', async () => {
+  await Promise.all(Array.from({ length: 70 }, (_, i) => backend.room(`batches/${i}`).open()))
+  let [requests, started] = [0, 0]
+  const fetch: Fetch = (url, init) => {
+    if (String(init.body).includes('"passive"')) requests++
+    return globalThis.fetch(url, init)
+  }
+  const stop = new AbortController()
+  const serving = createBackend({ servers: conclave.servers, key: conclave.key, timeout: 120_000, fetch }).serveRooms(
+    'batches/',
+    async (_, held, signal) => {
+      const stopped = new Promise(done => signal.addEventListener('abort', done))
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20)
+      if (++started === 48) return stop.abort()
+      await held.store.set('owner', 1) // the watch reports this while other starts are queued
+      await stopped
+    },
+    { capacity: 48, ttl: 600_000, signal: stop.signal },
+  )
+  await expect(serving).rejects.toMatchObject({ name: 'AbortError' })
+  expect(requests).toBeLessThanOrEqual(12) // three rounds, whose first request goes alone
+})
+
+test('a replica logs that it cannot connect, long before its timeout', async () => {
+  vi.useFakeTimers()
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
+  const fetch = () => Promise.reject(new Error('no such host'))
+  const stop = new AbortController()
+  const lost = createBackend({ servers: 'http://node.test', fetch, timeout: 60_000 })
+  const serving = lost.serveRooms('a/', () => undefined, { capacity: 1, signal: stop.signal }).catch(() => 'aborted')
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(warn.mock.calls.slice(1)).toEqual([[expect.stringMatching(/cannot connect.*no such host/)]])
+  stop.abort()
+  expect(await serving).toBe('aborted')
+})
+
 test('a watch logs an outage once, with its cause, and a prompt resume not at all', async () => {
   vi.useFakeTimers()
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)

@@ -126,7 +126,9 @@ class RoomServer:
 
     def _update(self) -> None:
         """Ask for vacant rooms while there is space, and report the load."""
-        while len(self._turns) < min(self._capacity, self._serving + _MOST_ASKING) and self._takes_rooms:
+        # The requests wait for the last queued start, so that they share a batch.
+        may_ask = self._takes_rooms and not self._starts.queued
+        while may_ask and len(self._turns) < min(self._capacity, self._serving + _MOST_ASKING):
             room = self._rooms.choose(len(self._turns) / self._capacity)
             if not isinstance(room, SharedRoom):
                 self._wake_in(room)
@@ -188,8 +190,7 @@ class RoomServer:
             return "stopped"
         self._serving += 1
         self._rooms.start(room)
-        if not self._starts.queued:  # only now, so that the next requests share a batch
-            self._update()
+        self._update()
         await turn.until_stop(turn.run(self._handler))
         return "stopped" if turn.is_stopped else "passed"
 

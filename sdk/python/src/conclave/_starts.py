@@ -19,6 +19,7 @@ class Starts:
         """Return when the caller may start its handler, which it must do before it awaits anything else."""
         self.queued += 1
         try:
+            await asyncio.sleep(0)  # so that all grants of one batch are queued before the first start
             await self._turn.acquire()
         finally:
             self.queued -= 1

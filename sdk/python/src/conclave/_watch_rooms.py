@@ -79,16 +79,16 @@ class EventWatch[T]:
             self._failures += 1
             if not self._last_id and now() + pause >= begun + transport.timeout:
                 raise verdict(error, unsure=False)
-            if self._last_id:
-                self._note_outage(error)
+            self._note_outage(error)
             await asyncio.sleep(pause)
 
     def _note_outage(self, error: ConclaveError) -> None:
         """Start a timer, because the next attempt, or its token function, may hang."""
         self._cause = error.message
         delay = 0 if isinstance(error, _SilenceError) else _PROMPT_RESUME
+        state = "is interrupted" if self._last_id else "cannot connect"
         self._outage = self._outage or asyncio.get_running_loop().call_later(
-            delay, lambda: self._warn(f"is interrupted, and keeps trying: {self._cause!r}")
+            delay, lambda: self._warn(f"{state}, and keeps trying: {self._cause!r}")
         )
 
     def _end_outage(self) -> None:
