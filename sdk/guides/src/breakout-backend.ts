@@ -42,6 +42,7 @@ export async function gather(backend: Backend) {
       const room = tx.room(`standup:${group}`, { session })
       tx.set(`notes/${group}`, (await room.get('notes')) ?? '')
       room.set('closed', true)
+      tx.room('standup').set(`breakout/${group}`, []) // the pages leave the group's room
       closed.push(backend.room(`standup:${group}`, { session }))
     }
     return closed

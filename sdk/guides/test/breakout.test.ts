@@ -36,4 +36,9 @@ test('guests enter only their own group, whose notes are gathered once', async (
   expect([await minutes.get('notes/red'), await minutes.get('notes/blue')]).toEqual(['Ship it', ''])
   expect(await minutes.info()).toMatchObject({ lasting: true })
   expect(await backend.rooms('standup:')).toEqual([])
+  expect(await backend.room('standup').get('breakout/red')).toEqual([]) // or her page would be refused there
+
+  await start(backend, ['ada'])
+  await move(backend, 'ada', undefined, 'red')
+  await (await enter('standup:red', token)).leave()
 })
