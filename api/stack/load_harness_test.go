@@ -114,14 +114,15 @@ func httpWriter(s *Stack, node int, room, token string) writer {
 // offered has the outcomes of some writers' writes.
 type offered struct {
 	mu          sync.Mutex
-	applied     []time.Time
-	longestWait time.Duration  // of an applied write
+	applied     []span
 	refused     map[string]int // by the limit, or else by the code
 	lastRefusal *wire.Error
 }
 
+type span struct{ sent, done time.Time }
+
 func (o *offered) String() string {
-	return fmt.Sprintf("%d applied after at most %v, refused: %v", len(o.applied), o.longestWait, o.refused)
+	return fmt.Sprintf("%d applied after at most %v, refused: %v", len(o.applied), o.longestWait(time.Time{}), o.refused)
 }
 
 // offer lets the writers write in turn, together so often a second. It returns when all writes have their outcome.
@@ -138,7 +139,7 @@ func offer(writers []writer, perS int, lasts time.Duration) *offered {
 			o.mu.Lock()
 			defer o.mu.Unlock()
 			if e == nil {
-				o.applied, o.longestWait = append(o.applied, time.Now()), max(o.longestWait, time.Since(sent))
+				o.applied = append(o.applied, span{sent, time.Now()})
 				return
 			}
 			limit, _ := e.Details["limit"].(string)
@@ -152,12 +153,22 @@ func offer(writers []writer, perS int, lasts time.Duration) *offered {
 
 // appliedIn returns how many writes were applied in a period.
 func (o *offered) appliedIn(from time.Time, length time.Duration) (writes int) {
-	for _, at := range o.applied {
-		if !at.Before(from) && at.Before(from.Add(length)) {
+	for _, w := range o.applied {
+		if !w.done.Before(from) && w.done.Before(from.Add(length)) {
 			writes++
 		}
 	}
 	return writes
+}
+
+// longestWait returns how long the slowest applied write has taken, of those that were sent after a time.
+func (o *offered) longestWait(after time.Time) (longest time.Duration) {
+	for _, w := range o.applied {
+		if w.sent.After(after) {
+			longest = max(longest, w.done.Sub(w.sent))
+		}
+	}
+	return longest
 }
 
 // setPolicy sets a policy on a cluster without tokens.

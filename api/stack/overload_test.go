@@ -1,10 +1,8 @@
 package stack
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -65,15 +63,21 @@ func (f flood) test(t *testing.T) {
 	flood := offer(writers, floodPerS, f.lasts)
 	writing.Wait()
 
-	t.Logf("the flood: %v; the slowest quiet tenant: %v", flood, slices.MaxFunc(quiet, func(a, b *offered) int {
-		return cmp.Compare(a.longestWait, b.longestWait)
-	}))
+	// The log is one queue. A quiet write that follows the flood's last admitted one also waits for the writes that the
+	// quiet tenants make meanwhile, if these are in its log entry.
+	limit := flood.longestWait(began) * time.Duration(capacity+f.quiet*quietPerS) / capacity
+	var atFirst, later time.Duration
 	applied := flood.appliedIn(began, f.lasts)
 	for i, q := range quiet {
 		applied += q.appliedIn(began, f.lasts)
-		if len(q.refused) > 0 || q.longestWait > flood.longestWait {
+		atFirst, later = max(atFirst, q.longestWait(began)), max(later, q.longestWait(began.Add(3*time.Second)))
+		if len(q.refused) > 0 {
 			t.Errorf("quiet tenant %d: %v", i, q)
 		}
+	}
+	t.Logf("the flood: %v; the quiet tenants wait for at most %v, and after 3 s for %v", flood, atFirst, later)
+	if atFirst > limit || later > time.Second {
+		t.Errorf("want at most %v, and then 1 s", limit)
 	}
 	if len(flood.refused) != 1 || flood.refused["overload"] == 0 {
 		t.Errorf("want only refusals for overload; the last is %v", flood.lastRefusal)
@@ -102,7 +106,7 @@ func TestG12_NoKindOfFloodCostsAnotherTenantAWrite_NoRace(t *testing.T) {
 	}
 }
 
-// The people here belong to the flood's own tenant, so only the gate's exemptions protect them.
+// There is only one tenant, so only the gate's exemptions protect its people.
 func TestG12_AnOverloadCostsNoPeerAndNoLock(t *testing.T) {
 	tier.Long(t)
 	memnet.Bubble(t, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cluster/sim"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 const (
@@ -80,6 +81,7 @@ func wantRate(t *testing.T, writes, perS int) {
 }
 
 func TestG12_ATenantGetsItsRateThroughOneNodeOrAll(t *testing.T) {
+	tier.Long(t)
 	for transport, role := range map[string]string{"sockets": "guest", "HTTP": "server"} {
 		for _, nodes := range []int{1, 3} {
 			memnet.Run(t, fmt.Sprint(transport, "/", nodes), func(t *testing.T) {
@@ -99,6 +101,7 @@ func TestG12_ATenantGetsItsRateThroughOneNodeOrAll(t *testing.T) {
 
 // Client libraries wait as they are told, batch their writes, and send many at once.
 func TestG12_ClientsThatRetryGetTheirTenantsRate(t *testing.T) {
+	tier.Long(t)
 	for name, workers := range map[string]int{"HTTP": 1, "HTTP batches": 60, "a socket": 1, "a socket with many": 60} {
 		memnet.Run(t, name, func(t *testing.T) {
 			l := startLimited(t, "")

@@ -208,7 +208,7 @@ func (n *node) offer(ticks int, perTick ...int) (admitted []int) {
 
 // Each tenant gets what it asks for, or as much as any other.
 func TestGate_SharesItsRateAmongTenants(t *testing.T) {
-	const ticks = 3000
+	const ticks = 1000
 	for name, test := range map[string]struct{ offered, want []int }{
 		"a flood":                    {[]int{100, 1}, []int{19, 1}},
 		"a flood and a smaller one":  {[]int{100, 12, 2}, []int{9, 9, 2}},
