@@ -26,8 +26,7 @@ type Crowd struct {
 	Plain bool   // the people ask for no deltas, counts or own locks
 	// QuietRoom times writes to a second room. They add to the nodes' CPU time.
 	QuietRoom bool
-	// QuietCommand is a `conclave bench crowd` for the same cluster. If it is set, it writes to the quiet room, and this
-	// process gets the lowest priority for good.
+	// QuietCommand is a `conclave bench crowd` for the same cluster. If it is set, it writes to the quiet room.
 	QuietCommand []string
 	// Token returns the token of a person. If it is nil, all have that of the caller.
 	Token func(person int) (string, error)

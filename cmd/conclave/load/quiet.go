@@ -62,7 +62,8 @@ type quietWriter struct {
 	err     error // the first one
 }
 
-// startQuietWriter starts the writer, and then gives this process the lowest priority.
+// startQuietWriter starts the writer. The crowd keeps its priority: its clients have timeouts, and with a lower one they
+// would get hardly any CPU time while the nodes are busy.
 func startQuietWriter(ctx context.Context, command []string, room string) (_ *quietWriter, err error) {
 	args := slices.Concat(command[1:], []string{"--quiet-writer", room})
 	w := &quietWriter{process: exec.CommandContext(ctx, command[0], args...)}
@@ -78,9 +79,7 @@ func startQuietWriter(ctx context.Context, command []string, room string) (_ *qu
 		return nil, err
 	}
 	w.out = bufio.NewScanner(out)
-	if w.read(); w.err == nil {
-		w.err = lowerPriority()
-	}
+	w.read()
 	if w.err != nil {
 		return nil, w.close()
 	}
