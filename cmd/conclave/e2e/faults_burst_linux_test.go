@@ -111,9 +111,9 @@ func (l *limited) warnings() string {
 	return strings.Join(status.Warnings, "\n")
 }
 
-// One node runs for a tenth of the time, and gets several times the writes that it can apply. Signals stand in for a
-// quota. If it took them all, they would expire, and each client would reconnect to learn their outcomes.
-func TestServe_faults_of_overload_by_writes_disconnect_nobody(t *testing.T) {
+// One node runs for a tenth of the time, and gets four times the writes that it has just applied. Signals stand in for a
+// quota. What else an overload costs depends on the machine, so api/stack judges that in virtual time.
+func TestServe_faults_of_overload_by_writes_cost_no_peer_and_no_lock(t *testing.T) {
 	tier.Long(t)
 	tier.Alone(t)
 	const calls = 100
@@ -126,12 +126,14 @@ func TestServe_faults_of_overload_by_writes_disconnect_nobody(t *testing.T) {
 	play := l.startWriters(calls, 10)
 	goOn := sync.OnceFunc(pauseOften(n, 90*time.Millisecond, 10*time.Millisecond))
 	defer goOn()
+	const measured = 2 * time.Second
+	capacity := float64(play(burstPhase{Workers: 250, For: measured}).Applied) / measured.Seconds()
 	defer time.AfterFunc(9*time.Second, goOn).Stop()
-	r := play(burstPhase{Rate: 8000, For: 8 * time.Second})
+	r := play(burstPhase{Rate: 4 * capacity, For: 8 * time.Second})
 	unknown := n.adminMetric(`conclave_errors_total{code="unknown_outcome"}`)
-	t.Logf("%+v; %d refusals, %v unknown outcomes", r, l.refused(), unknown)
-	if r.LostPeers+r.LostLocks > 0 || r.Broken > calls || r.QuietFailed > r.QuietOffered/4 || unknown != 0 {
-		t.Error("the burst has done more than slow the calls down")
+	t.Logf("at a capacity of %.0f: %+v; %d refusals, %v unknown outcomes", capacity, r, l.refused(), unknown)
+	if r.LostPeers+r.LostLocks > 0 {
+		t.Error("the burst has cost peers or locks")
 	}
 	if l.refused() == 0 {
 		t.Error("the node has refused nothing")

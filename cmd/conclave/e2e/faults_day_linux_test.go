@@ -94,8 +94,8 @@ func (e dayEvent) play(t *testing.T, calls, percent int) burstResult {
 	l := startLimited(t, 3, strings.Fields(flags)...)
 	if e.proxy != "" {
 		config := proxyConfig(t, e.proxy)
-		if e.proxy == "haproxy" { // the recipe's limits are those for one core
-			config = "global\n nbthread 1\n" + config
+		if e.proxy == "haproxy" {
+			config = haproxyFor(4*calls/len(l.nodes), config)
 		}
 		l.behind(e.proxy, config)
 		l.servers = []string{map[string]string{"nginx": "https://", "haproxy": "http://"}[e.proxy] + l.addr + "/conclave"}
@@ -131,6 +131,15 @@ func (e dayEvent) play(t *testing.T, calls, percent int) burstResult {
 		t.Errorf("peers or locks were lost, or %d people have not come back", r.Away)
 	}
 	return r
+}
+
+// haproxyFor scales the recipe, which is for one core, as docs/proxy.md advises for so many sockets on a node.
+func haproxyFor(sockets int, recipe string) string {
+	const socketsPerCore = 900
+	cores := (sockets + socketsPerCore - 1) / socketsPerCore
+	return fmt.Sprintf("global\n nbthread %d\n", cores) + strings.NewReplacer(
+		"maxconnrate 100", fmt.Sprint("maxconnrate ", 100*cores), "backlog 64", fmt.Sprint("backlog ", 64*cores),
+	).Replace(recipe)
 }
 
 func sum(numbers []int) (total int) {

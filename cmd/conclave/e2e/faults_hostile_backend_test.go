@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,7 +22,7 @@ var hostileBackends = []hostileLoad{
 }
 
 // A backend has no rate limit for its writes. Those of another tenant must succeed all the same, and the memory of each
-// node must stay within its bound.
+// node must stay within its bound. The times are only logged: api/stack judges them in virtual time.
 func TestG12_faults_of_hostile_backends(t *testing.T) {
 	tier.Long(t)
 	tier.Exhaustive(t)
@@ -41,6 +42,12 @@ func TestG12_faults_of_hostile_backends(t *testing.T) {
 		n.within = []string{"env", "-u", "GOGC"} // the bound is for the default
 	}
 	c.found("--auth", "jwt", "--keys", keys, "--request-memory", fmt.Sprint(requestMemory))
+	operator := newClient(t, client.Config{Servers: c.urls(0), Token: c.nodes[0].token})
+	defer operator.Close()
+	for _, rooms := range []string{"honest", "hostile-*"} {
+		_, err := operator.SetPolicy(t.Context(), rooms, json.RawMessage(`{"roles":{}}`), nil)
+		noError(t, err)
+	}
 	tenant, err := client.Dial(t.Context(), client.Config{Servers: c.urls(0), Token: client.ServerToken(other)})
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +83,7 @@ func (h *hostility) backend(i int) *rawPeer {
 	return h.peerOf(name, i, fmt.Sprintf(`,"lasting":true,"token":%q`, token))
 }
 
-// floodingBackends sends puts over 300 sockets from 30 addresses, without waiting for the responses.
+// floodingBackends sends puts over 300 sockets from 30 addresses, each with a full window. None may be closed.
 func (h *hostility) floodingBackends() {
 	put := `"do":"put","key":"k","value":` + quotedText(900) + `}`
 	h.mayTimeOut = true
@@ -88,11 +95,10 @@ func (h *hostility) floodingBackends() {
 			return
 		}
 	}
-	h.mayLose.Store(int64(len(peers) / 10)) // G12 lets a node disconnect them, but most must keep flooding
 	for _, p := range peers {
 		h.done.Go(func() {
-			for h.ctx.Err() == nil && !h.t.Failed() && !p.lost.Load() {
-				p.say(put)
+			for h.ctx.Err() == nil && !h.t.Failed() {
+				p.sayInWindow(put)
 			}
 		})
 	}

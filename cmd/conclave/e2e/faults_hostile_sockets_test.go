@@ -25,8 +25,7 @@ type hostility struct {
 	room string
 	done sync.WaitGroup
 
-	mayTimeOut bool         // its writes queue up behind each other, on a slow machine for too long
-	mayLose    atomic.Int64 // how many more of its sockets the nodes may close
+	mayTimeOut bool // its writes queue up behind each other, on a slow machine for too long
 
 	rounds               atomic.Int64 // of what the load does over and over
 	ok, waiting, limited atomic.Int64 // answers
@@ -49,14 +48,17 @@ func (h *hostility) close() {
 	h.done.Wait()
 }
 
+// socketWindow is how many requests of a socket a node works on at once.
+const socketWindow = 256
+
 // rawPeer says prepared requests over a socket.
 type rawPeer struct {
-	h       *hostility
-	conn    *websocket.Conn
-	id      int
-	frame   []byte
-	answers chan string // the last answers, for those who look at them
-	lost    atomic.Bool
+	h          *hostility
+	conn       *websocket.Conn
+	id         int
+	frame      []byte
+	answers    chan string   // the last answers, for those who look at them
+	unanswered chan struct{} // has an item for each request of sayInWindow that has no answer yet
 }
 
 // peer joins the room at one of the nodes.
@@ -71,7 +73,7 @@ func (h *hostility) peerOf(room string, node int, fields string) *rawPeer {
 		h.fail("join: %v", err)
 		return nil
 	}
-	p := &rawPeer{h: h, conn: conn, answers: make(chan string, 4)}
+	p := &rawPeer{h: h, conn: conn, answers: make(chan string, 4), unanswered: make(chan struct{}, socketWindow)}
 	h.mu.Lock()
 	h.peers = append(h.peers, p)
 	h.mu.Unlock()
@@ -87,20 +89,23 @@ func (h *hostility) fail(format string, args ...any) {
 	}
 }
 
-// lose notes that the socket has broken, which fails the test unless the load allows it.
-func (p *rawPeer) lose(err error) {
-	if !p.lost.Swap(true) && p.h.mayLose.Add(-1) < 0 {
-		p.h.fail("a socket has broken: %v", err)
-	}
-}
-
 // say sends a request: what stands behind its id.
 func (p *rawPeer) say(request string) {
 	p.id++
 	p.frame = append(strconv.AppendInt(append(p.frame[:0], `{"id":`...), int64(p.id), 10), ',')
 	p.frame = append(p.frame, request...)
 	if err := p.conn.WriteMessage(websocket.TextMessage, p.frame); err != nil {
-		p.lose(err)
+		p.h.fail("send: %v", err)
+	}
+}
+
+// sayInWindow is say, but waits while the node would read no further request anyway. So the unread answers always fit
+// into the kernel's buffers, however little CPU time this process gets, and no limit on slow clients applies.
+func (p *rawPeer) sayInWindow(request string) {
+	select {
+	case p.unanswered <- struct{}{}:
+		p.say(request)
+	case <-p.h.ctx.Done():
 	}
 }
 
@@ -128,7 +133,7 @@ func (p *rawPeer) read() {
 			return // it has left
 		}
 		if err != nil {
-			p.lose(err)
+			p.h.fail("read: %v", err)
 			return
 		}
 		var start [200]byte
@@ -148,6 +153,10 @@ func (p *rawPeer) read() {
 		default:
 			text := string(answer)
 			p.h.other.CompareAndSwap(nil, &text)
+		}
+		select {
+		case <-p.unanswered:
+		default:
 		}
 		for sent := false; !sent; {
 			select {

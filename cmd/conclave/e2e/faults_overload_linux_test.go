@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/rsa"
@@ -248,7 +249,8 @@ func (l *limited) work(calls *seated) (stop func() (lostLocks, lostWrites int64)
 				}
 				cancel()
 			}
-			if lock.Err() != nil || lock.Unlock(l.t.Context()) != nil {
+			if err := cmp.Or(lock.Err(), lock.Unlock(l.t.Context())); err != nil {
+				l.t.Logf("the call on %q has lost its lock: %v", room.Node(), err)
 				lostLocks.Add(1)
 			}
 		})

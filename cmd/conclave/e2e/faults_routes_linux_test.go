@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -17,17 +18,16 @@ import (
 // route is how the clients of a test reach the nodes.
 type route struct {
 	name  string
-	calls int // of four people each
 	start func(t *testing.T) *limited
 }
 
 var routes = []route{
-	{"one_address", 120, func(t *testing.T) *limited {
+	{"one_address", func(t *testing.T) *limited {
 		l := startForRoutes(t, 3)
 		l.servers = l.servers[:1]
 		return l
 	}},
-	{"one_name", 120, func(t *testing.T) *limited {
+	{"one_name", func(t *testing.T) *limited {
 		l := startForRoutes(t, 3)
 		l.servers = l.servers[:1]
 		for _, n := range l.nodes {
@@ -35,21 +35,20 @@ var routes = []route{
 		}
 		return l
 	}},
-	{"three_addresses", 120, func(t *testing.T) *limited { return startForRoutes(t, 3) }},
-	// All sockets are on one node here, and a slow nginx reconnects only about 300 before a lock ends (docs/proxy.md).
-	{"nginx_ip_hash", 40, func(t *testing.T) *limited { return startBehindNginx(t, "ip_hash") }},
-	{"nginx_least_conn", 120, func(t *testing.T) *limited { return startBehindNginx(t, "least_conn") }},
-	{"server_with_replica", 120, func(t *testing.T) *limited {
+	{"three_addresses", func(t *testing.T) *limited { return startForRoutes(t, 3) }},
+	{"nginx_ip_hash", func(t *testing.T) *limited { return startBehindNginx(t, "ip_hash") }},
+	{"nginx_least_conn", func(t *testing.T) *limited { return startBehindNginx(t, "least_conn") }},
+	{"server_with_replica", func(t *testing.T) *limited {
 		l := startForRoutes(t, 1)
 		l.addReplica(routeFlags...)
 		return l
 	}},
-	{"one_address_with_delay", 120, func(t *testing.T) *limited {
+	{"one_address_with_delay", func(t *testing.T) *limited {
 		l := startForRoutes(t, 3, "--drain-delay", "16s")
 		l.servers = l.servers[:1]
 		return l
 	}},
-	{"single_server_with_delay", 120, func(t *testing.T) *limited { return startForRoutes(t, 1, "--drain-delay", "16s") }},
+	{"single_server_with_delay", func(t *testing.T) *limited { return startForRoutes(t, 1, "--drain-delay", "16s") }},
 }
 
 // The profile daily erases a call as soon as its last peer is lost.
@@ -77,7 +76,7 @@ func TestServe_faults_of_a_restart_lock_out_no_client_with_one_route(t *testing.
 	tier.Alone(t)
 	tier.Exhaustive(t)
 	for _, r := range []route{routes[0], routes[4]} {
-		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), r.calls, (*limited).stopOrFail) })
+		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), (*limited).stopOrFail) })
 	}
 }
 
@@ -87,11 +86,11 @@ func TestServe_faults_of_a_restart_on_every_route(t *testing.T) {
 	tier.Exhaustive(t)
 	kill := func(_ *limited, n *testNode) { n.kill() }
 	for _, r := range routes {
-		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), r.calls, (*limited).stopOrFail) })
+		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), (*limited).stopOrFail) })
 		if strings.HasSuffix(r.name, "with_delay") {
 			continue // the delay does not apply to a crash, and clients cannot see it
 		}
-		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), r.calls, kill) })
+		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), kill) })
 	}
 }
 
@@ -101,11 +100,11 @@ func (l *limited) stopOrFail(n *testNode) {
 	}
 }
 
-// restartUnderCalls ends the node with the most sockets, starts it at once, and counts what the calls have lost. That
-// node has more sockets than may close at once.
-func restartUnderCalls(l *limited, calls int, end func(*limited, *testNode)) {
-	const holders = 60
-	t := l.t
+// restartUnderCalls ends the node with the most sockets, starts it at once, and counts what the calls have lost. Unless
+// the machine is slow, that node has more sockets than may close at once.
+func restartUnderCalls(l *limited, end func(*limited, *testNode)) {
+	t, calls := l.t, l.callsThatReconnectInTime()
+	holders := calls / 2
 	play := l.startCalls(calls, 0, holders)
 	sockets := l.sockets()
 	victim := l.nodes[slices.Index(sockets, slices.Max(sockets))]
@@ -135,6 +134,24 @@ func restartUnderCalls(l *limited, calls int, end func(*limited, *testNode)) {
 	if most := stopReading(); most > 5 {
 		t.Errorf("an event stream was refused %d times", most)
 	}
+}
+
+// callsThatReconnectInTime measures how fast people join on this route. It returns 120 calls of four, or as many as can
+// reconnect in two thirds of the 9 s for which their locks last (docs/proxy.md).
+func (l *limited) callsThatReconnectInTime() int {
+	const people, most, reconnectWithin = 100, 120, 6 * time.Second
+	l.connect(8)
+	rooms, began := make([]*client.Room, people), time.Now()
+	l.each(people, func(i int) (err error) {
+		rooms[i], err = l.devices[i%len(l.devices)].Join(l.t.Context(), fmt.Sprint("probe-", i/4), client.JoinOptions{})
+		return err
+	})
+	perSecond := people / time.Since(began).Seconds()
+	l.each(people, func(i int) error { return rooms[i].Leave(l.t.Context()) })
+	eventually(l.t, "the rooms of the measurement have ended", func() bool { return len(l.sessions()) == 0 })
+	calls := min(max(int(perSecond*reconnectWithin.Seconds()/4), 2), most)
+	l.t.Logf("%.0f people join in a second, so there are %d calls", perSecond, calls)
+	return calls
 }
 
 // sessions returns those of all rooms.
