@@ -25,7 +25,7 @@
 //   - Time: expiry.go ends what is due, and deadlines.go tells the leader when to ask.
 //   - Messages: message.go, kept*.go, slow_mode.go.
 //   - Rights: policy*.go, rights.go, revocation.go, denials.go, claim.go, max_keys.go, quotas.go, nested_values.go,
-//     members.go. never.go, rehearse.go, condition.go and why_not.go decide what a refusal reveals.
+//     tenants.go, members.go. never.go, rehearse.go, condition.go and why_not.go decide what a refusal reveals.
 //   - Limits: *_limits.go, reserve.go, totals.go (of the cluster), fit.go (checked in advance).
 //   - Events for watchers: event.go, frame.go, replaced.go, ring*.go, idle_rings.go, ended_rings.go.
 //   - Webhooks: webhook.go, notice*.go, outbox*.go, attendance.go.

@@ -1,5 +1,5 @@
 # A tenant of a SaaS product, set for the rooms acme:*
-limits: {rooms: 40}
+limits: {rooms: 40, total_writes_per_s: 500}
 reserve: 10%
 roles:
   owner: {all: true}

@@ -61,7 +61,8 @@ func TestOperator_a_support_call_Both(t *testing.T) {
 	says(`rev`, "policy", "set", file("first-policy", "{roles: {guest: {all: true}}}"))
 	ada, bob := join(n2, "ada"), join(n2, "bob")
 	join(n3, "ada")
-	says(`^\d+ +\d+ +3 +demo$(?s:.*) 3 +127.0.0.1$(?s:.*) 2 +ada$(?s:.*)policy revoke`, "top", "--sort", "sockets")
+	says(`TENANT\n\d+ +\d+ +3 +\S.*$(?s:.*)^\d+ +\d+ +3 +demo$(?s:.*) 3 +127.0.0.1$(?s:.*) 2 +ada +\w+$(?s:.*)policy revoke`,
+		"top", "--sort", "sockets")
 	must(ada.Put(t.Context(), "pinned", "hello"))
 	must(bob.Delete(t.Context(), "pinned"))
 	says(`pinned +put +ada .*"hello"\n.*pinned +deleted +bob +peer `+bob.Peer(), "history", "demo", "pinned")

@@ -16,7 +16,7 @@ const useRevocations = (every: number) => useRead<{ revocations: Revocation[] }>
 const connectedIn = ({ sessions }: Sessions): string[] => sessions.filter(s => s.present).map(s => s.room)
 
 /** Names a user with its signing key, if there is one. */
-export const userOfKey = (user: string, key?: string): string => (key ? `${user} (key ${key})` : user)
+export const userOfKey = (user: string, key?: string): string => (key ? `${printable(user)} (key ${key})` : user)
 
 export function Revoke(first: { what?: 'user' | 'key'; name?: string; ofKey?: string }) {
   const [what, setWhat] = useState<string>(first.what ?? 'user')
