@@ -201,7 +201,7 @@ async def test_a_replica_asks_for_many_rooms_in_full_batches(node, name, monkeyp
         return await send(self, server, message, timeout)
 
     async def handler(room, held):
-        time.sleep(0.02)  # noqa: ASYNC251
+        time.sleep(0.02)
         started.append(room)
         await held.set("owner", 1)  # the watch reports this while other starts are queued
         await asyncio.Event().wait()
