@@ -1993,14 +1993,15 @@ var EventWatch = class {
       if (isFinalRefusal(error) && !mayBeStale && !outwaits) throw error;
       const pause = (outwaits ? revokedFor : Number(error.details.retry_after_ms ?? 0)) + backoff(this.failures++);
       if (!this.lastId && age() + pause >= options.timeout) throw error;
-      if (this.lastId) this.noteOutage(error);
+      this.noteOutage(error);
       await unlessAborted(this.signal, sleep(pause));
     }
   }
   /** It takes a timer, because the next attempt, or its token function, may hang. */
   noteOutage(cause) {
     const delay = cause instanceof Silence ? 0 : promptResume;
-    const log = () => this.warn(`is interrupted, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`);
+    const state = this.lastId ? "is interrupted" : "cannot connect";
+    const log = () => this.warn(`${state}, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`);
     this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, delay) };
   }
   endOutage() {
@@ -2563,7 +2564,8 @@ var Replica = class {
   /** Asks for vacant rooms while there is space, and reports the load. */
   update() {
     const { rooms, turns, closed, settings } = this;
-    while (turns.size < settings.capacity && turns.size - this.serving < mostAsking && !closed.aborted) {
+    const mayAsk = !closed.aborted && !this.starts.queued;
+    while (mayAsk && turns.size < settings.capacity && turns.size - this.serving < mostAsking) {
       const room = rooms.choose(turns.size / settings.capacity);
       if (typeof room === "number") {
         clearTimeout(this.wake);
@@ -2610,7 +2612,7 @@ var Replica = class {
       if (this.closed.aborted || turn.signal.aborted || room.hasEnded) return "stopped";
       this.serving++;
       this.rooms.start(room);
-      if (!this.starts.queued) this.update();
+      this.update();
       await turn.run(this.handler);
       return turn.signal.aborted ? "stopped" : "passed";
     });

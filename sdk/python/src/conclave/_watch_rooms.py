@@ -134,6 +134,7 @@ class EventWatch[T]:
     def _probing(self, server: str, response: aiohttp.ClientResponse) -> Iterator[None]:
         """Break the stream off if its server falls silent while another one responds."""
         loop, began = asyncio.get_running_loop(), now()
+        timer: asyncio.TimerHandle
 
         def look() -> None:
             nonlocal timer
