@@ -110,9 +110,8 @@ func (c *change) recallInSequence(cmd *Command) (*Result, *Refusal) {
 		return r, no
 	}
 	m := c.s.responseInSequence(cmd, &c.sequence)
-	isPassed := c.sequence.number < c.sequence.last(c.s.now)
 	switch {
-	case isPassed && (m == nil || cmd.Kind == CommandAcquire): // an acquire may run again, and would replace the record
+	case m == nil && c.sequence.number < c.sequence.last(c.s.now):
 		return nil, forgotten()
 	case m == nil:
 		return nil, nil
@@ -156,6 +155,9 @@ func (c *change) applyUnlessRecordGrows(cmd *Command) Result {
 
 // keepInSequence replaces the record of a sequence. m has the response to the request with the number of u.
 func (c *change) keepInSequence(u *sequenceUse, m idem) {
+	if u.number < u.last(c.s.now) { // a late copy of an acquire, which earlier rules have answered, has run again
+		return
+	}
 	record := &sequence{idem: m, number: u.number, checkAt: m.expires}
 	if u.record != nil {
 		record.checkAt = u.record.checkAt
