@@ -30,8 +30,9 @@ func (req *request) pauses() bool {
 	return !req.read && !req.once && !req.acquire && !req.unlocks
 }
 
+// isOverload also covers the rate limit of a tenant. It spares the same requests, and other clients can keep it used up.
 func isOverload(e *wire.Error) bool {
-	return e.Code == wire.RateLimited && e.Details["limit"] == "overload"
+	return e.Code == wire.RateLimited && (e.Details["limit"] == "overload" || e.Details["limit"] == "total_writes_per_s")
 }
 
 // awaitPause waits for a write's turn. Meanwhile the write has no place in the window, which releases and reads need.

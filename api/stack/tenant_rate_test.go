@@ -205,3 +205,35 @@ func TestG12_ATenantsRateCostsNoPeerAndNoLock(t *testing.T) {
 		must(t, room.Leave(ctx))
 	})
 }
+
+// The writes that wait for the rate must not hold up the renewals and the release of their own client.
+func TestG12_WritesThatWaitForATenantsRateCostNoLock(t *testing.T) {
+	tier.Long(t)
+	for transport := range transports {
+		memnet.Run(t, transport, func(t *testing.T) {
+			l := startLimited(t, "")
+			h, room := httpTo(t, l.as("server", 0)), l.join("guest", "acme-1")
+			ctx, cancel := context.WithCancel(t.Context())
+			var writing sync.WaitGroup
+			defer writing.Wait()
+			defer cancel()
+			lock, err := room.Lock(ctx, "socket", client.TTL(3*time.Second))
+			put := func(key string) { _, _ = room.Put(ctx, key, 1) }
+			if transport == "HTTP" {
+				lock, err = h.Lock(ctx, "acme-1", "http", client.TTL(3*time.Second))
+				put = func(key string) { _, _ = h.Put(ctx, "acme-1", key, 1) }
+			}
+			must(t, err)
+			for i := range 16 * tenantPerS {
+				writing.Go(func() { put(fmt.Sprint(i)) })
+			}
+			time.Sleep(5 * time.Second)
+			must(t, lock.Err())
+			began := time.Now()
+			must(t, lock.Unlock(ctx))
+			if took := time.Since(began); took > time.Second {
+				t.Errorf("the release has taken %v", took)
+			}
+		})
+	}
+}
