@@ -9,7 +9,7 @@ export function serverList(given: unknown): string[] {
     .map(s => s.trim().replace(/\/+$/, ''))
     .filter(Boolean)
   if (!servers.length || servers.some(s => !/^https?:\/\/[^/\s,]+(\/|$)/.test(s))) {
-    throw badRequest(`servers: each address must begin with http:// or https://, with commas in between`)
+    throw badRequest('servers: each address must begin with http:// or https://, with commas in between')
   }
   return servers
 }
