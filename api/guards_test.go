@@ -16,8 +16,12 @@ func TestG4_ARequestWhoseGuardDidNotArriveIsRefused(t *testing.T) {
 		before := s.store.View().Rev()
 		for _, guard := range wire.Guards {
 			for _, request := range [][3]string{
-				{"PUT", keys + "k", "1"}, {"DELETE", keys + "k"}, {"GET", keys + "k"}, {"DELETE", "/v1/rooms/r"},
-				{"POST", locks + "k", `{"ttl_ms":1000}`}, {"GET", "/v1/rooms/r/events"},
+				{"PUT", keys + "k", "1"},
+				{"DELETE", keys + "k"},
+				{"GET", keys + "k"},
+				{"DELETE", "/v1/rooms/r"},
+				{"POST", locks + "k", `{"ttl_ms":1000}`},
+				{"GET", "/v1/rooms/r/events"},
 			} {
 				got := s.do(request[0], request[1], request[2], "Content-Type", "application/json; guards="+guard.Name)
 				got.refused(wire.BadRequest)

@@ -119,7 +119,9 @@ func TestG13_EachRouteRefusesWhoeverIsNotAMember(t *testing.T) {
 			bearer := []string{"Authorization", "Bearer " + c.everywhere(user)}
 			for i, a := range asks {
 				for _, headers := range [][]string{
-					nil, {"Idempotency-Key", fmt.Sprint("i", i)}, {protocol.HeaderSession, session},
+					nil,
+					{"Idempotency-Key", fmt.Sprint("i", i)},
+					{protocol.HeaderSession, session},
 					{protocol.HeaderPeer, peer, protocol.HeaderPeerKey, "wrong"},
 				} {
 					renews := a[0] == "PUT" && (strings.HasPrefix(a[1], "/locks") || strings.HasPrefix(a[1], "/peers"))

@@ -75,7 +75,7 @@ func TestMetrics_CoverTheTenantsThatAreNearestToTheirLimits(t *testing.T) {
 		s.do("PUT", key, "1")
 		s.do("PUT", key, "2").refused(wire.RateLimited)
 
-		text := string(s.do("GET", "/metrics", "").want(200).body)
+		text := s.do("GET", "/metrics", "").want(200).body
 		for _, line := range []string{
 			`conclave_tenants_limited 121`,
 			`conclave_tenant_limit{limit="total_writes_per_s",policy="z*"} 2`,

@@ -71,7 +71,13 @@ var storedTypes = []any{
 
 // laterTypes are records that only the newest rules write.
 var laterTypes = []any{
-	Webhook{}, noticeRecord{}, KeptMessage{}, lastSendRecord{}, EndedKey{}, goneRecord{}, memoryRecord{},
+	Webhook{},
+	noticeRecord{},
+	KeptMessage{},
+	lastSendRecord{},
+	EndedKey{},
+	goneRecord{},
+	memoryRecord{},
 	sequenceRecord{},
 }
 

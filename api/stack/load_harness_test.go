@@ -90,7 +90,7 @@ func httpWriter(s *Stack, node int, room, token string) writer {
 	transport.MaxIdleConnsPerHost = 1000
 	s.t.Cleanup(transport.CloseIdleConnections)
 	put := func() *wire.Error {
-		req, _ := http.NewRequest(http.MethodPut, url, strings.NewReader(fmt.Sprint(unique.Add(1))))
+		req, _ := http.NewRequestWithContext(s.t.Context(), http.MethodPut, url, strings.NewReader(fmt.Sprint(unique.Add(1))))
 		req.Header.Set("Content-Type", "application/json")
 		if token != "" {
 			req.Header.Set("Authorization", "Bearer "+token)
