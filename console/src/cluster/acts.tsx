@@ -90,7 +90,8 @@ export function AddNode({ cluster }: { cluster: Cluster }) {
   )
 }
 
-export function RemoveNode({ cluster, member: { id, leader } }: Props) {
+export function RemoveNode({ cluster, member: { id } }: Props) {
+  const leads = useCluster().data?.leader === id
   const run = async () => {
     await act('DELETE', path`/v1/cluster/members/${id}`, { headers: await ifUnchanged(cluster) })
     return `${id} is removed.`
@@ -98,7 +99,7 @@ export function RemoveNode({ cluster, member: { id, leader } }: Props) {
   return (
     <Ask title={`Remove ${id} from the cluster?`} confirm={`Remove ${id}`} danger run={run}>
       <p>
-        If it runs, it {leader && 'hands leadership over, '}sends its clients to the other nodes and stops.
+        If it runs, it {leads && 'hands leadership over, '}sends its clients to the other nodes and stops.
         {id === cluster.id && ' This page comes from it, so you will have to go on at another node.'}
       </p>
       <Effect change={members => members.filter(member => member.id !== id)} />
@@ -131,9 +132,16 @@ export function HandOver({ cluster, member: { id } }: Props) {
     const { leader, term } = await act<Cluster>('POST', '/v1/cluster/transfer', { body: { to: id } })
     return leader && term > cluster.term ? `${leader} leads.` : 'The nodes are electing a leader.'
   }
+  const leads = useCluster().data?.leader === id
   return (
-    <Ask title={`Transfer leadership from ${cluster.leader} to ${id}?`} confirm={`Transfer to ${id}`} run={run}>
-      <p>Writes wait for a moment. No client is disconnected, and no lock is lost.</p>
+    <Ask title={`Transfer leadership to ${id}?`} confirm={`Transfer to ${id}`} disabled={leads} run={run}>
+      {leads ? (
+        <p className="note warn" role="status">
+          {id} is the leader already.
+        </p>
+      ) : (
+        <p>Writes wait for a moment. No client is disconnected, and no lock is lost.</p>
+      )}
       <Effect change={members => members} />
     </Ask>
   )

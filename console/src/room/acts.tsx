@@ -1,5 +1,7 @@
 // What an operator does to the people of a room.
 import type { ConclaveError, Peer } from '@conclave/client'
+import { useId } from 'react'
+import useSWR from 'swr'
 import { act, ask, path, withQuery } from '../api.js'
 import { useCaller } from '../caller.js'
 import type { Owner, PolicyTest, Sessions } from '../shapes.js'
@@ -73,9 +75,17 @@ export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
   )
 }
 
+/** Follows a peer while a dialog is open. */
+function useHasLeft({ room, session }: InRoom, { peer }: Peer): boolean {
+  const target = path`/v1/rooms/${room}/peers/${peer}`
+  const read = async () => !(await ask<Peer>(target, { headers: inSession(session) }).catch(unlessGone))
+  return useSWR(['left', useId()], read, { refreshInterval: 1000 }).data ?? false
+}
+
 export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
   const { tokens } = useCaller()
   const { data: info, error } = useSession({ room, session })
+  const hasLeft = useHasLeft({ room, session }, peer)
   // All instances of a service share one user, so the nodes never ban it.
   const isBackend = tokens && (peer.role === 'server' || peer.role === 'operator')
   const run = async (field: (name: string) => string) => {
@@ -95,11 +105,24 @@ export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
       Remove <Text>{nameOf(peer)}</Text> from <Text>{room}</Text>?
     </>
   )
+  const effect = hasLeft ? (
+    <p className="note warn" role="status">
+      Peer {peer.peer} has left the room.
+    </p>
+  ) : (
+    <p>The connection of peer {peer.peer} is closed. Its locks are released, and the entries bound to it go.</p>
+  )
   return (
-    <AskInRoom room={room} session={session} title={title} confirm="Remove" danger disabled={!info} run={run}>
-      {info !== null && (
-        <p>The connection of peer {peer.peer} is closed. Its locks are released, and the entries bound to it go.</p>
-      )}
+    <AskInRoom
+      room={room}
+      session={session}
+      title={title}
+      effect={effect}
+      confirm="Remove"
+      danger
+      disabled={!info}
+      run={run}
+    >
       <Failure error={error} />
       {info && isBackend && <p>A backend cannot be banned, so it can join again. To keep it out, revoke its tokens.</p>}
       {info && !peer.user && <p>This peer has no token, so it can join again.</p>}

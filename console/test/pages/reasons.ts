@@ -73,6 +73,50 @@ test('the Delete dialog follows its key and its room', async () => {
   await sees(dialog, /^Delete k\?The room has ended\.[^.]*\.CancelDelete the key$/)
 })
 
+test('the Remove dialog says when its peer has left', async () => {
+  const ada = await stage.join('leaving', 'Ada')
+  const page = await open('rooms/leaving')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(part(page, 'People'), /^Ada/))
+  await press(button(page, 'Remove: Ada'))
+  await sees(dialog, 'Its locks are released')
+  await ada.leave()
+  await expect.poll(() => dialog.textContent(), { timeout: 10_000 }).toMatch(/Peer \w+ has left the room\./)
+  expect(await dialog.textContent()).not.toContain('Its locks are released')
+  await shot(page, 'peer-left')
+})
+
+test('the Hand over dialog follows the leader', async () => {
+  const { leader, members } = await stage.status()
+  const next = members.find(({ id }) => id !== leader)!.id
+  const page = await open('cluster')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(page, `Hand over: ${next}`))
+  await sees(dialog, 'Writes wait for a moment')
+  await stage.api('POST', '/v1/cluster/transfer', { to: next })
+  await expect.poll(() => dialog.textContent(), { timeout: 20_000 }).toContain(`${next} is the leader already.`)
+  expect(await dialog.textContent()).not.toContain(`from ${leader}`)
+  expect(await button(dialog, `Transfer to ${next}`).isDisabled()).toBe(true)
+  await shot(page, 'leads-already')
+})
+
+test('a long label stays above the line to its node', async () => {
+  const page = await open('cluster')
+  const overlap = await page
+    .locator('.picture .line')
+    .first()
+    .evaluate(line => {
+      line.textContent = 'silent for at least 59 min, in a wide font'
+      const text = new Range()
+      text.selectNodeContents(line)
+      const { top, height } = line.getBoundingClientRect()
+      return text.getBoundingClientRect().bottom - (top + height / 2)
+    })
+  expect(overlap).toBeLessThan(0)
+})
+
 test('numbers are shown as they are stored, and a duplicate field at its place in the typed text', async () => {
   const keys = '/v1/rooms/spelt/stores/default/keys'
   const large = (n: number) => `{"price":2.500,"n":${n},"text":"${'x'.repeat(2000)}"}` // a change could come as a delta
