@@ -77,7 +77,7 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 
 // writeInSequence opens a room with a key of the client's sequence. Then it ends that room.
 func (k *Client) writeInSequence(room string, number int) {
-	cmd := single(room, fsm.Operation{Kind: fsm.OpPut, Key: "k", Value: []byte("1")})
+	cmd := single(room, fsm.Operation{Kind: fsm.OpPut, Key: "k", Value: fmt.Appendf(nil, "%q", room)})
 	cmd.Idem = fmt.Sprintf("~the-sequence-of-an-upgrade~%d", number)
 	k.perform(cmd)
 	k.perform(&fsm.Command{Kind: fsm.CommandEnd, Room: room})

@@ -99,7 +99,7 @@ func TestRestore_skips_the_rooms_in_which_it_would_change_a_locked_key(t *testin
 	out, code := inProcess(t, "snapshot", "restore", backup, "--all", "--replace", "--server", cfg.Servers[0])
 	for _, want := range []string{
 		`locked: "changed" in "default": the key is locked; see conclave locks a; a was not replaced`,
-		`locked: "added" in "default": the key is locked; see conclave locks c; c was not replaced; 2 other rooms were`,
+		`locked: "added" in "default": the key is locked; see conclave locks c; c was not replaced; other rooms restored: 2`,
 	} {
 		if code != 1 || !strings.Contains(out, want) {
 			t.Errorf("got exit code %d and %s, want %s", code, out, want)

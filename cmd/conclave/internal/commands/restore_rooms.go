@@ -140,7 +140,7 @@ func withLocked(cmd *cobra.Command, locked []*wire.Error, restored int, err erro
 	if err == nil {
 		last := locked[len(locked)-1]
 		if restored > 0 {
-			last.Message += fmt.Sprintf("; %d other rooms were restored", restored)
+			last.Message += fmt.Sprintf("; other rooms restored: %d", restored)
 		}
 		locked, err = locked[:len(locked)-1], last
 	}
