@@ -93,7 +93,7 @@ func New(cfg Config, node Node) *Server {
 	s.running.Go(s.admin.KeepPoints)
 	s.running.Go(func() { svc.Recent.Run(svc.Closing) })
 	s.remove = append(s.remove, node.Observe(svc.Grants.Observe), node.Observe(m.Observer(node.ID(), node.Incarnation())),
-		node.Observe(svc.Recent.Observe), node.Observe(svc.Tenants.Observe))
+		node.Observe(svc.Recent.Observe), node.Observe(svc.Tenants.Observer(node.ID(), node.Incarnation())))
 	s.handler = s.routes()
 	return s
 }

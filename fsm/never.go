@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
 
 	"conclave/access"
 )
@@ -33,6 +34,21 @@ func (r *Rights) Never(c *Command) *Refusal {
 		return nil // which field of a message is at fault depends on the rules whose conditions hold
 	}
 	return no
+}
+
+// MayChange reports whether a command could change a room with these rights. Unlike Never, it ignores whether the command
+// needs the log for its response.
+func (r *Rights) MayChange(c *Command) bool {
+	if r.None() != nil || r.Lacks(c) != nil {
+		return false
+	}
+	if !r.bound || c.Kind != CommandTxn {
+		return true
+	}
+	mayWrite := func(branch []Operation) bool {
+		return slices.ContainsFunc(branch, isWrite) && r.lacksForTxn(&Txn{Then: branch}) == nil
+	}
+	return mayWrite(c.Txn.Then) || len(c.Txn.If) > 0 && mayWrite(c.Txn.Else)
 }
 
 // Lacks refuses a command that needs a right which its caller has in no state of the room.

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -36,7 +38,7 @@ func startLimited(t *testing.T, more string) limited {
 	for rooms, limits := range map[string]string{
 		"acme-*": fmt.Sprintf(`"limits":{"total_writes_per_s":%d},%s`, tenantPerS, more), "globex-*": "",
 	} {
-		policy := `{` + limits + `"roles":{"guest":{"join":true,"write":true,"lock":true},"member":{"join":true}}}`
+		policy := `{` + limits + `"roles":{"guest":{"join":true,"write":true,"lock":true},"member":{"join":true,"read":true}}}`
 		_, err := httpTo(t, l.as("operator")).SetPolicy(t.Context(), rooms, json.RawMessage(policy), nil)
 		must(t, err)
 	}
@@ -236,4 +238,72 @@ func TestG12_WritesThatWaitForATenantsRateCostNoLock(t *testing.T) {
 			}
 		})
 	}
+}
+
+// These requests reach the log although their caller has no right to write.
+func TestG12_ForbiddenWritesInFlightDoNotUseUpATenantsRate(t *testing.T) {
+	put := []client.Op{client.PutOp("k", 1)}
+	for name, txn := range map[string]*client.Txn{
+		"an idempotency key": nil,
+		"a transaction":      {Then: put},
+		"a condition":        {If: []client.Cond{client.Absent("absent")}, Then: put},
+		"the other branch":   {If: []client.Cond{client.Absent("k")}, Else: put},
+	} {
+		memnet.Run(t, name, func(t *testing.T) {
+			l := startLimited(t, "")
+			h := l.impatient(0)
+			_, err := h.Put(t.Context(), "acme-1", "k", 0, client.OpenLasting())
+			must(t, err)
+			reader := httpTo(t, l.as("member", 0))
+			var flooding sync.WaitGroup
+			defer flooding.Wait()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			for range 2 * tenantPerS {
+				flooding.Go(func() {
+					for ctx.Err() == nil {
+						if txn == nil {
+							_, _ = reader.Put(ctx, "acme-1", "k", 1)
+						} else {
+							_, _ = reader.Txn(ctx, "acme-1", *txn)
+						}
+					}
+				})
+			}
+			for i := range 8 {
+				time.Sleep(7 * time.Millisecond)
+				_, err := h.Put(t.Context(), "acme-1", "k", i+2)
+				must(t, err)
+			}
+		})
+	}
+}
+
+func TestMetrics_ARestartedNodeDoesNotCountATenantsWritesAgain(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		l := startLimited(t, "")
+		write := func() {
+			_, err := httpTo(t, l.as("server", 0)).Put(t.Context(), "acme-1", "k", unique.Add(1), client.OpenLasting())
+			must(t, err)
+		}
+		for range 5 {
+			write()
+		}
+		l.Kill(0)
+		l.Restart(0)
+		write()
+
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+Addr(0)+"/metrics", nil)
+		req.Header.Set("Authorization", "Bearer "+l.sign("operator", "operator"))
+		req.Close = true
+		resp, err := l.Clients.Transport().RoundTrip(req)
+		must(t, err)
+		defer resp.Body.Close()
+		text, err := io.ReadAll(resp.Body)
+		must(t, err)
+		_, after, _ := strings.Cut(string(text), `conclave_tenant_writes_total{policy="acme-*"} `)
+		if got, _, _ := strings.Cut(after, "\n"); got != "1" {
+			t.Errorf("the node reports %q writes since its start, want 1", got)
+		}
+	})
 }

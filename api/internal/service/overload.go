@@ -77,7 +77,19 @@ func continuesLock(session *fsm.Session, c *fsm.Command) bool {
 		l, owner := session.Lock(c.Acquire.Store, c.Acquire.Key), c.Caller.LockOwner()
 		return l != nil && (l.Waits(owner) || l.Holder(owner) != nil)
 	}
-	return c.Txn != nil && slices.ContainsFunc(c.Txn.Then, func(op fsm.Operation) bool {
+	if c.Txn == nil || !givesUpLock(session, c.Txn.Then) {
+		return false
+	}
+	elseWrites := slices.ContainsFunc(c.Txn.Else, func(op fsm.Operation) bool { return op.Kind != fsm.OpGet })
+	return !elseWrites || givesUpLock(session, c.Txn.Else)
+}
+
+// givesUpLock reports whether a branch of a transaction releases a held lock, and acquires none. Otherwise a single lock
+// would exempt any number of writes.
+func givesUpLock(session *fsm.Session, branch []fsm.Operation) bool {
+	acquires := func(op fsm.Operation) bool { return op.Kind == fsm.OpAcquire }
+	releases := func(op fsm.Operation) bool {
 		return op.Kind == fsm.OpRelease && session.Lock(op.Store, op.Key).HolderWith(op.Fence) != nil
-	})
+	}
+	return slices.ContainsFunc(branch, releases) && !slices.ContainsFunc(branch, acquires)
 }

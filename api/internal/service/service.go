@@ -54,10 +54,10 @@ type Service struct {
 }
 
 // New returns the service of a node. The caller must pass the node's publications to Grants.Observe,
-// Recent.Observe and Tenants.Observe, and run Recent.Run.
+// Recent.Observe and Tenants.Observer, and run Recent.Run.
 func New(cfg Config, node Node, limits *limit.Limits) *Service {
 	return &Service{
-		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall), Tenants: newTenants(cfg.NodeID),
+		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall), Tenants: newTenants(),
 		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
 		largestValue: largestValue(cfg.Profiles),

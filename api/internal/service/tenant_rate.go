@@ -30,8 +30,8 @@ func (s *Service) takeTenantRate(c *fsm.Command, a Arrival, t *Ticket) *wire.Err
 		return nil
 	}
 	rights, no := v.Rights(c.Room, &c.Caller)
-	// Pipelined commands reach the log even if they are forbidden. They must not keep the writes of others out meanwhile.
-	mayCount := no == nil && rights.Never(c) == nil
+	// Many commands reach the log even if they are forbidden. They must not keep the writes of others out meanwhile.
+	mayCount := no == nil && rights.MayChange(c)
 	var bad *wire.Error
 	if t.pending, bad = s.Tenants.admit(policies, rights.Reserve() > 0, mayCount); bad != nil {
 		s.limits.NoteRefusedByPolicy()

@@ -12,8 +12,6 @@ import (
 // Tenants has an account for each tenant whose policy has limits, and feeds it from the log. Its methods may be called
 // from any goroutine.
 type Tenants struct {
-	node string
-
 	mu          sync.Mutex
 	accounts    map[string]*tenantAccount // by the policy's pattern
 	policiesRev uint64                    // at which the accounts were last compared with the policies
@@ -35,8 +33,8 @@ type TenantFigures struct {
 	BurstUsed float64          // see admission.Rate.Used
 }
 
-func newTenants(node string) *Tenants {
-	return &Tenants{node: node, accounts: map[string]*tenantAccount{}, appliedAt: time.Now()}
+func newTenants() *Tenants {
+	return &Tenants{accounts: map[string]*tenantAccount{}, appliedAt: time.Now()}
 }
 
 // quotaOf returns the rate limit of a policy. Its PerS is 0 if there is none.
@@ -44,8 +42,12 @@ func quotaOf(p fsm.PolicyInfo) admission.Quota {
 	return admission.Quota{PerS: p.Policy.Limits.TotalWritesPerS, Reserve: p.Policy.ReservedPercent()}
 }
 
-// Observe takes a publication of the node. It runs on the goroutine that applies the log.
-func (t *Tenants) Observe(p *fsm.Published) {
+// Observer returns the observer of this start of the node. It runs on the goroutine that applies the log.
+func (t *Tenants) Observer(node string, incarnation uint64) func(*fsm.Published) {
+	return func(p *fsm.Published) { t.observe(p, node, incarnation) }
+}
+
+func (t *Tenants) observe(p *fsm.Published, node string, incarnation uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.logTime, t.appliedAt = time.Duration(p.View.Now())*time.Millisecond, time.Now()
@@ -57,21 +59,23 @@ func (t *Tenants) Observe(p *fsm.Published) {
 		})
 	}
 	for i := range p.Batches {
-		for _, use := range p.Batches[i].Tenants {
+		b := &p.Batches[i]
+		own := b.Node == node && b.Incarnation == incarnation // a replayed log has the batches of earlier starts
+		for _, use := range b.Tenants {
 			if policy, ok := p.View.Policy(use.Tenant); ok && policy.HasLimits() {
-				t.count(&p.Batches[i], use, quotaOf(policy))
+				t.count(b, use, quotaOf(policy), own)
 			}
 		}
 	}
 }
 
-// count adds a part of a batch to its tenant's account. The caller holds mu.
-func (t *Tenants) count(b *fsm.BatchOutcome, use fsm.TenantUse, q admission.Quota) {
+// count adds a part of a batch to its tenant's account. own says that this process has sent it. The caller holds mu.
+func (t *Tenants) count(b *fsm.BatchOutcome, use fsm.TenantUse, q admission.Quota, own bool) {
 	account := t.account(use.Tenant)
 	if q.PerS > 0 {
 		account.rate.Count(time.Duration(b.Time)*time.Millisecond, q, use.Writes, use.GuestWrites)
 	}
-	if b.Node != t.node {
+	if !own {
 		return
 	}
 	account.writes += int64(use.Writes)
