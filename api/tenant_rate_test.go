@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"conclave/client/wire"
@@ -37,6 +38,22 @@ func TestTenantRate_AHeldLockExemptsOnlyWhatEndsIt(t *testing.T) {
 			`{"if":[{"key":"k","exists":true}],"then":[` + put + `,` + second + `],"else":[{"do":"get","key":"k"}]}`,
 		} {
 			s.do("POST", txn, body).want(200)
+		}
+	})
+}
+
+// The writes that a request leaves out are logged too, as empty transactions. So few requests may end halfway.
+func TestTenantRate_ARequestThatHasBegunMayRunUpADebtOfOneSecond(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newSocketServer(t, Config{})
+		c := s.join("r", "")
+		s.overHTTP().do("PUT", "/v1/policy?rooms=*", `{"roles":{},"limits":{"total_writes_per_s":32}}`).want(200)
+		writes := slices.Repeat([]string{`"do":"add","key":"n","by":1`}, 128)
+		if got := len(c.outcomes(c.sendWrites(writes...), "")); got != 64 {
+			t.Errorf("%d writes are applied, want 64", got)
+		}
+		if e := c.answer(c.sendWrites(writes...).id).Error; e == nil || waitOf(e) < 1000 {
+			t.Errorf("the next request gets %v, want a pause of a second", e)
 		}
 	})
 }

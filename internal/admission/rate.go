@@ -70,13 +70,7 @@ func (r *Rate) Count(at time.Duration, q Quota, writes, guests int) {
 // Check returns 0 if the rate allows another write, and otherwise how long its client should wait. byReserve says that
 // only the reserve stands in its way.
 func (r *Rate) Check(now time.Duration, q Quota, guest bool) (pause time.Duration, byReserve bool) {
-	wait := r.all.wait(now, q.PerS)
-	if reserved := q.PerS - q.GuestsPerS(); guest {
-		byReserve = wait == 0
-		wait = max(wait, r.guests.wait(now, q.GuestsPerS()))
-	} else if reserved > 0 {
-		wait = min(wait, r.hosts.wait(now, reserved))
-	}
+	wait, byReserve := r.wait(now, q, guest)
 	if wait == 0 {
 		return 0, false
 	}
@@ -85,6 +79,25 @@ func (r *Rate) Check(now time.Duration, q Quota, guest bool) (pause time.Duratio
 	pause = min(max(s.lastReturn-now+time.Second/time.Duration(q.PerS), wait), wait+returnWithin)
 	s.lastReturn = now + pause
 	return pause, byReserve
+}
+
+// AllowsRest reports whether a request whose first write was admitted may make another. It may run up a debt of one burst,
+// so that few requests end halfway: the writes that they leave out cost a place in the log each.
+func (r *Rate) AllowsRest(now time.Duration, q Quota, guest bool) bool {
+	wait, _ := r.wait(now, q, guest)
+	return wait <= rateBurst
+}
+
+// wait returns how long it takes until the buckets of a caller have a token for another write.
+func (r *Rate) wait(now time.Duration, q Quota, guest bool) (wait time.Duration, byReserve bool) {
+	wait = r.all.wait(now, q.PerS)
+	if guest {
+		return max(wait, r.guests.wait(now, q.GuestsPerS())), wait == 0
+	}
+	if reserved := q.PerS - q.GuestsPerS(); reserved > 0 {
+		wait = min(wait, r.hosts.wait(now, reserved))
+	}
+	return wait, false
 }
 
 // AddPending counts a write that this node has admitted. With n = -1, the write has got its outcome.

@@ -2,10 +2,12 @@ package service
 
 import (
 	"slices"
+	"time"
 
 	"conclave/api/internal/limit"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/admission"
 )
 
 // pendingWrite is an admitted command in the accounts of the tenants that it may write. It counts there until its outcome
@@ -33,7 +35,7 @@ func (s *Service) takeTenantRate(c *fsm.Command, a Arrival, t *Ticket) *wire.Err
 	// Many commands reach the log even if they are forbidden. They must not keep the writes of others out meanwhile.
 	mayCount := no == nil && rights.MayChange(c)
 	var bad *wire.Error
-	if t.pending, bad = s.Tenants.admit(policies, rights.Reserve() > 0, mayCount); bad != nil {
+	if t.pending, bad = s.Tenants.admit(policies, rights.Reserve() > 0, mayCount, a.Place > 1); bad != nil {
 		s.limits.NoteRefusedByPolicy()
 	}
 	return bad
@@ -49,18 +51,17 @@ func appendRated(list []fsm.PolicyInfo, v *fsm.View, room string) []fsm.PolicyIn
 }
 
 // admit checks the rates of all policies. If they allow a write and it may count, it is pending until settle is called.
-func (t *Tenants) admit(policies []fsm.PolicyInfo, guest, mayCount bool) (pendingWrite, *wire.Error) {
+// continues says that an earlier write of its request was admitted.
+func (t *Tenants) admit(policies []fsm.PolicyInfo, guest, mayCount, continues bool) (pendingWrite, *wire.Error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	w := pendingWrite{guest: guest}
 	for _, p := range policies {
 		account, q := t.account(p.Rooms), quotaOf(p)
-		if pause, byReserve := account.rate.Check(t.now(), q, guest); pause > 0 {
-			account.refused[limit.TotalWrites]++
-			if byReserve {
-				return pendingWrite{}, limit.OverPolicyRate(q.GuestsPerS(), pause, true)
+		if !continues || !account.rate.AllowsRest(t.now(), q, guest) {
+			if bad := account.check(t.now(), q, guest); bad != nil {
+				return pendingWrite{}, bad
 			}
-			return pendingWrite{}, limit.OverPolicyRate(q.PerS, pause, false)
 		}
 		if mayCount {
 			w.accounts = append(w.accounts, account)
@@ -68,6 +69,19 @@ func (t *Tenants) admit(policies []fsm.PolicyInfo, guest, mayCount bool) (pendin
 	}
 	w.add(1)
 	return w, nil
+}
+
+// check refuses a write that the rate does not allow, and counts the refusal.
+func (a *tenantAccount) check(now time.Duration, q admission.Quota, guest bool) *wire.Error {
+	pause, byReserve := a.rate.Check(now, q, guest)
+	if pause == 0 {
+		return nil
+	}
+	a.refused[limit.TotalWrites]++
+	if byReserve {
+		return limit.OverPolicyRate(q.GuestsPerS(), pause, true)
+	}
+	return limit.OverPolicyRate(q.PerS, pause, false)
 }
 
 // settle ends a pending write. The log tells whether it counts.
