@@ -44,7 +44,9 @@ export interface Verdict {
 /** After a refusal, only so many calls are tried together, so that later refusals do not hold up all of them. */
 export const waryCompany = 32
 
-export const notApplied = (): ConclaveError => unavailable('no server has applied the write in time')
+/** @param limit - The refusal by a rate limit that has held the write up, if any. */
+export const notApplied = (limit?: ConclaveError): ConclaveError =>
+  unavailable(`no server has applied the write in time${limit ? `: ${limit.message}` : ''}`)
 
 export const contentionError = (): ConclaveError =>
   new ConclaveError(

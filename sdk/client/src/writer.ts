@@ -65,6 +65,8 @@ export class Writer {
   private contention = 0
   /** Since when the queue has tried to send without a success or an outage. */
   private tryingSince?: number
+  /** The refusal of the last transaction, if a rate limit was its cause. */
+  private rateLimit?: ConclaveError
   private splits = 0
   /** The transaction in which a function of the app runs at this moment. */
   running?: Transaction
@@ -299,6 +301,7 @@ export class Writer {
   private done() {
     const flights = this.flights.splice(0)
     const time = performance.now()
+    this.rateLimit = flights.find(f => f.error?.code === 'rate_limited')?.error
     const isContended = flights.some(f => f.error && isOutdated(f.error))
     if (isContended) this.contention += time - (this.tryingSince ?? time)
     this.tryingSince = isContended ? time : undefined
@@ -403,7 +406,7 @@ export class Writer {
       waiting.filter(c => c.conflicts > (isHealthy ? 0 : 3)),
       contentionError(),
     )
-    this.fail(waiting, advise(notApplied()))
+    this.fail(waiting, advise(notApplied(isHealthy ? this.rateLimit : undefined)))
     this.refresh()
   }
 
