@@ -1,5 +1,6 @@
 import { expect, onTestFinished } from 'vitest'
 import { hold } from '../../scripts/scene.js'
+import { narrow } from '../stage.js'
 import { button, confirm, expectAccessible, open, part, press, sees, stage, switchToAct, test, type } from './shared.js'
 
 test('a revocation shows whom it hits, is named in the timeline, is listed, and is undone', async () => {
@@ -90,6 +91,8 @@ test('the sources of load name tenants, and a user is revoked with its signing k
   await press(button(page, 'Show'))
   await press(button(page, 'Sockets'))
   await sees(part(page, 'Top sources of load'), /Tenant.*Room.*flo \(key \w+\)/)
+  await page.setViewportSize(narrow)
+  expect(await button(page, 'Sockets').evaluate(b => b.scrollWidth - b.clientWidth)).toBe(0)
   await expectAccessible(page)
   await press(button(page, /^Revoke: flo/))
   const key = await page.getByLabel('Only with this signing key').inputValue()

@@ -211,10 +211,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Hr - (steady - last.Gr) : 0;
+  const gap = last ? wall - last.Gr - (steady - last.Qr) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Hr: wall,
-    Gr: steady
+    Gr: wall,
+    Qr: steady
   }, steady + slept;
 }
 
@@ -376,7 +376,7 @@ function refuseLate() {
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.os || call.Ii;
+  const staysApart = call => call.os || call.Fi;
   const end = waiting.findIndex((c, i) => i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
@@ -386,7 +386,7 @@ function pack(waiting, packing) {
     calls = flight.g;
     const size = Math.max(tx.size, body.if?.length ?? 0) + tx.zs + (first?.E?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Je || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.Ki);
+    const fits = Math.min(length / JSON.stringify(body).length, tx.Ii);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -401,16 +401,16 @@ function runAll(calls, packing) {
   };
   for (const call of calls) {
     const {length} = flight.g;
-    const mayBeFinal = packing.Fi && call.st > 0 && (!length || flight.Jt);
+    const mayBeFinal = packing.Di && call.st > 0 && (!length || flight.Jt);
     if (flight.U.size >= 100 || flight.Jt && !mayBeFinal) break;
     const tx = flight.Jt ? new Transaction(packing.c) : flight.U;
     const before2 = tx.D.length;
     const run = call.H ? {} : packing.r(tx, call);
     const isFinal = mayBeFinal && !tx.Re().then.length;
     if (flight.Jt && !isFinal) break;
-    const mustSplit = tx.qi || tx.hr && packing.Gs();
-    const mustWait = !isFinal && call.st > (packing.Di ? 0 : 1) && tx.Li;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ni(), runAll(flight.g, packing);
+    const mustSplit = tx.Li || tx.hr && packing.Gs();
+    const mustWait = !isFinal && call.st > (packing.Ni ? 0 : 1) && tx.Wi;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.Vi(), runAll(flight.g, packing);
     if (packing.nt(tx, call, run), flight.g.push(call), flight.results.push(run.S), 
     flight.zt.push(call.H ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Jt = !0, 
     flight.U = new Transaction(packing.c)), mustSplit) break;
@@ -466,7 +466,7 @@ function afterRefusalOfOne(flight, open, e, {V: retries, rt: company}) {
     Ut: repeated,
     cause: "neighbour",
     fr: bad.length || isTooLarge ? [] : repeated,
-    Vi: repeated.filter(c => c.me && "step" === e.details.reason),
+    Bi: repeated.filter(c => c.me && "step" === e.details.reason),
     q: {
       V: retries,
       rt: company
@@ -509,7 +509,7 @@ function checkOptions(call, options, known) {
 
 async function loadOlder(core, topic, limit = core.watch.We.messages) {
   const older = core.s.le.get(topic);
-  older && await (older.Wr ?? (older.Wr = loadPage(core, topic, older, limit)));
+  older && await (older.Kr ?? (older.Kr = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
@@ -521,9 +521,9 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Wr = older.$s = void 0, e;
+    throw older.Kr = older.$s = void 0, e;
   });
-  older.Wr = older.$s = void 0;
+  older.Kr = older.$s = void 0;
   const {s: replica} = core;
   if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
@@ -588,7 +588,7 @@ function recall(room, self) {
 
 function warnBeforeUnload(core, signal) {
   addEventListener("beforeunload", e => {
-    !core.n.ht || core.Le && !core.t.di || (e.preventDefault(), e.returnValue = !0);
+    !core.n.ht || core.Le && !core.t.ui || (e.preventDefault(), e.returnValue = !0);
   }, {
     signal
   });
@@ -608,7 +608,7 @@ function watchPage(room, core, self, putBack) {
       self,
       joinedAs,
       user
-    }, !writer.C);
+    }, !writer.j);
   };
   const stop = new AbortController;
   const {signal} = stop;
@@ -617,7 +617,7 @@ function watchPage(room, core, self, putBack) {
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    core.cn = !1, writer.ct(!0), connection.options.js && putBack(), save();
+    core.cn = !1, writer.ct(!0), connection.options.Cs && putBack(), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
@@ -626,7 +626,7 @@ function watchPage(room, core, self, putBack) {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.yi, {
+  }), addEventListener("offline", connection.gi, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
@@ -664,7 +664,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Xi: warned2} = core;
+  const {Yi: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -687,7 +687,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      ri: given => id = given
+      ii: given => id = given
     };
     connection.request({
       ...scope,
@@ -740,7 +740,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     store: store2,
     key: checkPrefix(prefix)
   });
-  const entries = prefix => (tx.$i(under(prefix)), freeze(list(prefix)));
+  const entries = prefix => (tx.Ai(under(prefix)), freeze(list(prefix)));
   const atomic = verb => (key, operand, options) => (checkOptions(`tx.${verb}`, options, ofVerb[verb]), 
   tx.add(toWrite(placeOf(store2, key).key).ir(operation(verb, operand, options))));
   return [ new Proxy({}, {
@@ -809,7 +809,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.ho(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.co(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -875,16 +875,16 @@ var last;
 var Liveness = class {
   constructor(watched) {
     this.mt = watched, this.hs = 0, this.cs = 0, this.B = 1 / 0, this.ye = 1 / 0, this.De = -1 / 0, 
-    this.jn = 0, this.Cn = -1 / 0;
+    this.Cn = 0, this.jn = -1 / 0;
   }
   get ds() {
     return now() - this.cs < 1.25 * this.hs;
   }
-  get Qr() {
+  get Xr() {
     return this.B < 1 / 0;
   }
   get Tn() {
-    return now() < this.Cn + 6e4 ? this.jn : 0;
+    return now() < this.jn + 6e4 ? this.Cn : 0;
   }
   get us() {
     return Math.min(3e3, Math.max(400, 4 * this.mt.Q()) * 2 ** this.Tn);
@@ -903,20 +903,20 @@ var Liveness = class {
   }
   Ne(timeout2) {
     const leavesAt = now() + this.mt.ms();
-    this.B === 1 / 0 && (this.ye = leavesAt + this.us, this.mt.Xr()), this.B = Math.min(this.B, leavesAt + timeout2), 
+    this.B === 1 / 0 && (this.ye = leavesAt + this.us, this.mt.Yr()), this.B = Math.min(this.B, leavesAt + timeout2), 
     this.yt(Math.min(this.ye, this.B));
   }
-  Yr() {
-    this.jn = this.Tn + 1, this.Cn = now();
+  Zr() {
+    this.Cn = this.Tn + 1, this.jn = now();
   }
   yt(time) {
-    time >= this.De || (clearTimeout(this.b), this.De = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
+    time >= this.De || (clearTimeout(this.b), this.De = time, this.b = setTimeout(() => this.C(), Math.ceil(time - now())));
   }
-  j() {
+  C() {
     const {cs: heardAt, mt: watched} = this;
     const time = now();
-    if (this.De = 1 / 0, time >= this.B) return watched.Zr();
-    if (time >= this.ye && (this.ye = 1 / 0, this.ls = watched.ei()), this.B < 1 / 0) return this.yt(Math.min(this.ye, this.B));
+    if (this.De = 1 / 0, time >= this.B) return watched.ei();
+    if (time >= this.ye && (this.ye = 1 / 0, this.ls = watched.ti()), this.B < 1 / 0) return this.yt(Math.min(this.ye, this.B));
     const pingAt = Math.min(Math.max(heardAt, watched.ys()) + this.us, heardAt + this.hs + 1e3);
     time >= pingAt ? this.Ne(5e3) : this.yt(pingAt);
   }
@@ -951,7 +951,7 @@ var Requests = class {
       });
     });
   }
-  ti() {
+  si() {
     for (const r of this.O) r.a && "acquire" === r.X.do && this.wt({
       do: "cancel",
       request: r.a.id
@@ -963,7 +963,7 @@ var Requests = class {
       ...body
     }), e => this.L._(e));
   }
-  si() {
+  ni() {
     this.vt = void 0, this.gt = 8;
     const order = r => r.a?.id ?? this.gs + 1;
     for (const r of [ ...this.O ].sort((a, b) => order(a) - order(b))) this.Ve(r);
@@ -975,16 +975,16 @@ var Requests = class {
         id,
         ...r.X
       });
-      !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.ni(id)}}`), 
+      !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.ri(id)}}`), 
       r.a = {
         id,
         bs: text,
         Mn: 0
-      }, r.ri?.(id);
+      }, r.ii?.(id);
     }
     r.x = now(), this.W(r.a.bs, e => this.O.delete(r) && r.reject(e));
   }
-  ni(id) {
+  ri(id) {
     let floor = id;
     let oldest = id;
     for (const r of this.O) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.x < 1 / 0 && (floor = Math.min(floor, r.a.id)));
@@ -993,7 +993,7 @@ var Requests = class {
   W(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  ii(frame) {
+  oi(frame) {
     const r = [ ...this.O ].find(r2 => r2.a?.id === frame.id);
     if (r) if (frame.waiting) r.x = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
@@ -1055,11 +1055,11 @@ var Tokens = class {
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return this.Ue = tokenUser(token) ?? this.Ue, this.Os ?? (this.Os = this.Ue), token?.trim();
   }
-  oi() {
+  ai() {
     const isOtherUser = this.Os !== this.Ue;
     return this.Os = this.Ue, this.ge = this.ws = !1, this.ks = void 0, isOtherUser;
   }
-  ai() {
+  hi() {
     return this.ks ?? (this.ks = now()), this.ge = !0, "function" == typeof this.Z ? this.ks + 1e3 - now() : 0;
   }
   Be(e) {
@@ -1076,11 +1076,11 @@ var Connection = class {
     this.options = options, this.K = handler, this.status = "connecting", this.client = randomId(), 
     this.He = 0, this.be = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.xs = 0, 
     this.Ot = !1, this.Ss = 0, this.xt = 0, this.qn = !0, this.Kn = now(), this.Ps = /* @__PURE__ */ new Set, 
-    this.Pt = !1, this.yi = () => {
+    this.Pt = !1, this.gi = () => {
       "connected" === this.status && this.we(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.z.Ne(2e3) : ("reconnecting" === status ? this.oe || this.kt : "connecting" !== status || !this.vi) || this.Ge();
+      "connected" === status ? this.z.Ne(2e3) : ("reconnecting" === status ? this.oe || this.kt : "connecting" !== status || !this.bi) || this.Ge();
     }, this.ve = new Tokens(options.token), this.w = new Requests({
       bt: () => "connected" === this.status,
       send: text => this.send(text),
@@ -1091,12 +1091,12 @@ var Connection = class {
       Q: () => this.Q,
       ys: () => this.w.ys(),
       ms: () => this.w.ms(),
-      Xr: () => this.Fn(0),
-      ei: () => this.race(this.ae + 1, socket => this.hi(socket)),
-      Zr: () => this.we()
-    }), this.ae = Math.floor(Math.random() * options.servers.length), this.In = setInterval(() => this.j(), 1e3), 
+      Yr: () => this.Fn(0),
+      ti: () => this.race(this.ae + 1, socket => this.ci(socket)),
+      ei: () => this.we()
+    }), this.ae = Math.floor(Math.random() * options.servers.length), this.In = setInterval(() => this.C(), 1e3), 
     queueMicrotask(() => {
-      this.jt();
+      this.Ct();
     });
   }
   request(body, options = {}) {
@@ -1125,7 +1125,7 @@ var Connection = class {
     const {room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async jt(opened) {
+  async Ct(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     opened ? this.Vn(opened) : this.ae++;
@@ -1154,7 +1154,7 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.js?.(token)), options.js = void 0, opened) return this.Bn(token);
+    if (this.resume ?? (this.resume = options.Cs?.(token)), options.Cs = void 0, opened) return this.Bn(token);
     this.after(1e4, () => this.retry(found.error));
     const endRace = this.race(this.ae, socket => {
       this.Vn(socket), this.Bn(token);
@@ -1170,9 +1170,9 @@ var Connection = class {
       cache: "no-store"
     }) : void 0);
   }
-  hi(socket) {
+  ci(socket) {
     if (this.Pt) return socket.close(4e3);
-    this.z.Yr(), this.u(), this.jt(socket), this.zn(unavailable("the server has stopped responding"));
+    this.z.Zr(), this.u(), this.Ct(socket), this.zn(unavailable("the server has stopped responding"));
   }
   Bn(token) {
     const {options, client, resume} = this;
@@ -1208,10 +1208,10 @@ var Connection = class {
     const isCurrent = () => this.oe === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.K.Cs(), this.z.Rn();
+        this.K.js(), this.z.Rn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.K.ci(frame) : frame.id === this.hello?.id ? this.li(frame) : this.w.ii(frame), 
+          void 0 === frame.id ? this.K.li(frame) : frame.id === this.hello?.id ? this.di(frame) : this.w.oi(frame), 
           frame.rev && (this.Ss = 0);
         } catch (e2) {
           this.Ts(e2);
@@ -1220,8 +1220,8 @@ var Connection = class {
     }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ts(e.error), 
     socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ts(e.reason) : this.we(e.code, e.reason));
   }
-  get di() {
-    return this.z.Qr;
+  get ui() {
+    return this.z.Xr;
   }
   Ts(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
@@ -1230,12 +1230,12 @@ var Connection = class {
   after(ms, f) {
     clearTimeout(this.St), this.St = setTimeout(f, ms);
   }
-  li(frame) {
-    if (clearTimeout(this.St), frame.error) return this.ui(fromWire(frame.error));
+  di(frame) {
+    if (clearTimeout(this.St), frame.error) return this.fi(fromWire(frame.error));
     const ok = frame.ok;
-    if (this.hello = void 0, this.ve.oi()) {
+    if (this.hello = void 0, this.ve.ai()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.K.fi(e), this.w.u(() => !0, mayBeApplied(e));
+      this.K.pi(e), this.w.u(() => !0, mayBeApplied(e));
     }
     const anew = !ok.peer_resumed;
     anew && "connecting" !== this.status && this.w.u(r => r._n, new ConclaveError("lock_timeout", "this peer was away for too long"));
@@ -1248,7 +1248,7 @@ var Connection = class {
       ...asPeer
     } : void 0, this.z.fs(ok.ping_ms ?? 2e4), this.M = 0, this.xs = Math.min(300, (ok.grace_ms ?? 0) / 50), 
     this.ae += Math.floor(Math.random() * (this.options.servers.length - 1)), this.he = void 0, 
-    this.status = "connected", this.w.si(), this.Jn(ok.now, this.He, 5), this.K.pi(ok, anew), 
+    this.status = "connected", this.w.ni(), this.Jn(ok.now, this.He, 5), this.K.mi(ok, anew), 
     this.K.status("connected");
   }
   Jn(time, sentAt, more) {
@@ -1266,11 +1266,11 @@ var Connection = class {
       once: !0
     }).then(ok => this.Jn(ok.now, sentAt, more), () => {});
   }
-  ui(e) {
+  fi(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.u(() => !0, sessionEnded), this.K.mi(sessionEnded), this.Ge();
+    this.w.u(() => !0, sessionEnded), this.K.yi(sessionEnded), this.Ge();
     if ("unauthenticated" === e.code && "revoked" === e.details.reason) return this.Un(e);
     const error = "unauthenticated" === e.code ? this.ve.Be(e) : e;
     if (!error) return this.Ge();
@@ -1278,7 +1278,7 @@ var Connection = class {
     return "never" !== error.retry || mayBeBack ? this.retry(error, Number(e.details.retry_after_ms ?? 0)) : this.close(error);
   }
   Un(e) {
-    const pause = this.ve.ai();
+    const pause = this.ve.hi();
     pause > 0 ? this.retry(e, pause) : this.close(e);
   }
   we(code = 1006, reason = "") {
@@ -1297,9 +1297,9 @@ var Connection = class {
     if (this.u(), "closed" === this.status) return;
     const {K: handler} = this;
     const delay = "connected" === this.status && this.xs;
-    const pause = this.M++ ? Math.min(handler.Ct() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
+    const pause = this.M++ ? Math.min(handler.jt() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      !delay || handler.Ct() || handler.gi() || this.w.O.size ? this.jt() : (this.Ot = !0, 
+      !delay || handler.jt() || handler.vi() || this.w.O.size ? this.Ct() : (this.Ot = !0, 
       this.after(delay, () => this.Ge()));
     }), this.zn(e);
   }
@@ -1314,12 +1314,12 @@ var Connection = class {
     clearTimeout(this.St), socket?.close(code);
   }
   Ge() {
-    this.u(), this.jt();
+    this.u(), this.Ct();
   }
-  get vi() {
+  get bi() {
     return !!this.r?.signal.aborted;
   }
-  j() {
+  C() {
     const time = now();
     const slept2 = time > this.Kn + 3e3;
     this.Kn = time, slept2 && "connected" === this.status && this.wake();
@@ -1372,23 +1372,23 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.t = connection, this.T = changed, this.ki = isDetached, this.Oe = !1, this.grace = 15e3, 
+    this.t = connection, this.T = changed, this.Oi = isDetached, this.Oe = !1, this.grace = 15e3, 
     this.k = 0, this.Tt = -1 / 0, this.Qe = -1 / 0, this.ce = 1 / 0, this.J = /* @__PURE__ */ new Map, 
-    this.C = !1;
+    this.j = !1;
   }
   get Et() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get xe() {
-    return this.Oe || now() >= this.k && !this.bi;
+    return this.Oe || now() >= this.k && !this.wi;
   }
-  get Ct() {
+  get jt() {
     return this.J.size > 0 && !this.xe;
   }
-  get bi() {
+  get wi() {
     return this.Qe <= this.Tt && this.t.ds;
   }
-  wi(sentAt) {
+  ki(sentAt) {
     return now() - sentAt < this.Et / 2;
   }
   get Es() {
@@ -1396,29 +1396,29 @@ var Lease = class {
   }
   Rt(name, probe2) {
     this.J.size || (this.Qe = Math.max(this.Qe, this.Tt)), this.J.set(name, probe2), 
-    this.j();
+    this.C();
   }
   u(name) {
-    this.J.delete(name) && this.j();
+    this.J.delete(name) && this.C();
   }
   _t(sentAt) {
-    this.C || sentAt <= this.Tt || this.ki() || (this.Tt = sentAt, this.k = Math.max(this.k, sentAt + this.Et), 
-    this.Rs(this.Oe && now() >= this.k), this.j());
+    this.j || sentAt <= this.Tt || this.Oi() || (this.Tt = sentAt, this.k = Math.max(this.k, sentAt + this.Et), 
+    this.Rs(this.Oe && now() >= this.k), this.C());
   }
   fs(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.Oe && this.J.size || this._t(helloSentAt), this.Hn(), this.j();
+    this.grace = grace, this.Oe && this.J.size || this._t(helloSentAt), this.Hn(), this.C();
   }
   ps() {
-    this.k = Math.min(this.k, now() + this.grace), this.j();
+    this.k = Math.min(this.k, now() + this.grace), this.C();
   }
   end(forGood = !1) {
-    this.C || (this.C = forGood), this.k = 0, this.Rs(!0), this.j();
+    this.j || (this.j = forGood), this.k = 0, this.Rs(!0), this.C();
   }
-  Cs() {
-    now() >= this.ce && this.j();
+  js() {
+    now() >= this.ce && this.C();
   }
-  j() {
-    if (clearTimeout(this.b), this.ce = 1 / 0, this.C || !this.J.size) return;
+  C() {
+    if (clearTimeout(this.b), this.ce = 1 / 0, this.j || !this.J.size) return;
     const time = now();
     this.xe ? this.Rs(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Et));
     const askAt = () => this.Qe + this.Es;
@@ -1427,7 +1427,7 @@ var Lease = class {
       const left = probe2.Xe?.() ?? 1 / 0;
       left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Xe = void 0, this.T());
     }
-    clearTimeout(this.b), this.ce < 1 / 0 && !this.C && (this.b = setTimeout(() => this.j(), this.ce - time));
+    clearTimeout(this.b), this.ce < 1 / 0 && !this.j && (this.b = setTimeout(() => this.C(), this.ce - time));
   }
   Hn() {
     if ("connected" !== this.t.status || !this.J.size) return;
@@ -1435,7 +1435,7 @@ var Lease = class {
     for (const probe2 of this.J.values()) this.Ne(probe2.X, {
       once: !0
     }).then(valid => {
-      valid || probe2.Oi?.(), this._t(sentAt);
+      valid || probe2.xi?.(), this._t(sentAt);
     }, () => {});
   }
   async Ne(body, options) {
@@ -1480,7 +1480,7 @@ var SortedNames = class {
     const [b, i] = this._s(name);
     blocks[b].splice(i, 1), !blocks[b].length && blocks.length > 1 && blocks.splice(b, 1);
   }
-  xi(prefix) {
+  Si(prefix) {
     const found = [];
     for (let [b, i] = this._s(prefix); b < this.Se.length; b++, i = 0) for (const block = this.Se[b]; i < block.length; i++) {
       if (!block[i].startsWith(prefix)) return found;
@@ -1515,7 +1515,7 @@ var Replica = class {
   }
   Xn(start) {
     return start.endsWith("\0") ? [ ...this.entries.keys() ].filter(place => place.startsWith(start)) : (this.Mt ?? (this.Mt = new SortedNames(this.entries.keys())), 
-    this.Mt.xi(start));
+    this.Mt.Si(start));
   }
   add(page) {
     this.session = page.session;
@@ -1531,7 +1531,7 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  Si(last2) {
+  Pi(last2) {
     for (const [topic, list] of this.ee) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
@@ -1540,7 +1540,7 @@ var Replica = class {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.Pi(at, e);
+      return this.Ci(at, e);
 
      case "message":
       return void (e.id && this.ee.set(e.topic, [ ...this.$t(e.topic), keptMessage(e) ]));
@@ -1561,7 +1561,7 @@ var Replica = class {
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  Pi(at, e) {
+  Ci(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.has(at) || this.Mt?.Gn(at), this.entries.set(at, e);
   }
@@ -1606,7 +1606,7 @@ var inexactError = () => badRequest("a number with more digits than JavaScript c
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
     this.c = base, this.Ws = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.qs = /* @__PURE__ */ new Set, this.je = /* @__PURE__ */ new Map, this.Ls = /* @__PURE__ */ new Map, 
+    this.qs = /* @__PURE__ */ new Set, this.Ce = /* @__PURE__ */ new Map, this.Ls = /* @__PURE__ */ new Map, 
     this.Zn = !1;
   }
   get Lt() {
@@ -1638,7 +1638,7 @@ var Draft = class _Draft {
     if (this.i.has(k)) return this.i.get(k)?.value;
     if (!has(this.c, k)) return this.qs.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.je, k, () => new _Draft(v, this.Ws)).Lt : (checkRead(this.c, k), 
+    return isObject(v) ? getOrMake(this.Ce, k, () => new _Draft(v, this.Ws)).Lt : (checkRead(this.c, k), 
     this.read.add(k), Array.isArray(v) ? getOrMake(this.Ls, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
@@ -1659,7 +1659,7 @@ var Draft = class _Draft {
     return all;
   }
   get Is() {
-    return [ ...this.je.values(), ...this.Ls.values(), ...this.i.values() ];
+    return [ ...this.Ce.values(), ...this.Ls.values(), ...this.i.values() ];
   }
   At() {
     this.Yn = new Map(this.i);
@@ -1674,14 +1674,14 @@ var Draft = class _Draft {
     this.Pe && (this.Pe.l = new _Draft(this.value())), this.Pe = void 0;
   }
   get T() {
-    return this.Ks().size > 0 || [ ...this.je ].some(([k, d]) => !this.i.has(k) && d.T);
+    return this.Ks().size > 0 || [ ...this.Ce ].some(([k, d]) => !this.i.has(k) && d.T);
   }
   value() {
     if (!this.T) return this.c;
     const result = {
       ...this.c
     };
-    for (const [k, d] of this.je) put(result, k, d.value());
+    for (const [k, d] of this.Ce) put(result, k, d.value());
     for (const [k, v] of this.Ks()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
@@ -1694,7 +1694,7 @@ var Draft = class _Draft {
       }));
     };
     const changes = isReplaced ? [] : [ ...this.Ks() ];
-    const used = [ ...this.read, ...this.je.keys(), ...changes.map(([k]) => k) ];
+    const used = [ ...this.read, ...this.Ce.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this.qs ];
     !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Zn || missing.length > patch.tr || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ye = !0, 
     tested = !0);
@@ -1703,7 +1703,7 @@ var Draft = class _Draft {
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.je) d.er(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, d] of this.Ce) d.er(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
     for (const [k, value] of changes) patch.sr.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
@@ -1727,15 +1727,15 @@ var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
     this.f = place, this.entry = entry, this.Ft = fallback, this.U = tx, this.options = {}, 
     this.read = !1, this.Wt = !1, this.Ze = !1, this.Kt = !1, this.nr = !1, this.de = [], 
-    this.et = 0, this.Ce = !1, this.It = !1;
+    this.et = 0, this.je = !1, this.It = !1;
   }
-  Ci() {
+  Ti() {
     const {entry, l: draft, value, i: written, Te: writtenBefore, options, fence} = this;
-    const {te: predicted, et: computations, Ce: expectsRefusal} = this;
+    const {te: predicted, et: computations, je: expectsRefusal} = this;
     return draft?.At(), value?.At(), () => {
       this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.i = written, 
       this.Te = writtenBefore, this.options = options, this.te = predicted, this.et = computations, 
-      this.Ce = expectsRefusal, this.fence = fence, this.de = [], value?.qt(), this.l?.qt(), 
+      this.je = expectsRefusal, this.fence = fence, this.de = [], value?.qt(), this.l?.qt(), 
       this.l?.I();
     };
   }
@@ -1752,7 +1752,7 @@ var KeyDraft = class {
     return "remove" === own.do && checkRemoval(own, this.Fs), 1 === this.de.push(op) && (this.rr = this.Ds()), 
     this.et++, op;
   }
-  get Ti() {
+  get Ei() {
     return this.et && this.et * byteLength(JSON.stringify([ this.S() ]));
   }
   Ns() {
@@ -1776,7 +1776,7 @@ var KeyDraft = class {
     }
     return this.value?.value;
   }
-  Ei() {
+  Ri() {
     return this.se(), this.entry && !this.i && (this.Kt = !0), this.exists;
   }
   set(value, options) {
@@ -1808,7 +1808,7 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get Ri() {
+  get _i() {
     if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
   Vs(peer, self = peer) {
@@ -1823,7 +1823,7 @@ var KeyDraft = class {
     let value = this.te ? this.te.value : this.Ds();
     for (const op of this.de) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.Ce || (this.Ce = "remove" !== op.do);
+      void 0 !== next ? value = next : this.je || (this.je = "remove" !== op.do);
     }
     return value;
   }
@@ -1832,14 +1832,14 @@ var KeyDraft = class {
     const value = this.i || this.or ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  _i(ifs) {
+  Mi(ifs) {
     const entry = this.entry;
     return !entry.rev || !(!this.Wt || this.nr || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
   Re(ifs, then, peeks, absentLeft) {
     const {entry, l: draft, options, fence, i: written, or: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this._i(ifs) ? {
+    const unchanged = entry ? this.Mi(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1915,7 +1915,7 @@ var _Transaction = class _Transaction {
   constructor(base) {
     this.c = base, this.Ee = !1, this.keys = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Set, 
     this.D = [], this.Dt = /* @__PURE__ */ new Map, this._e = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.Bs = [], this.ar = 0, this.Mi = /* @__PURE__ */ new Map, 
+    this.$ = /* @__PURE__ */ new Map, this.Bs = [], this.ar = 0, this.$i = /* @__PURE__ */ new Map, 
     this.hr = !1, this.zs = 0;
   }
   key(at, fence) {
@@ -1923,7 +1923,7 @@ var _Transaction = class _Transaction {
     const isNew = !this.F.has(id);
     isNew && this.$.set(id, this.Nt(at)), this.F.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.N(at), this.c.Vt(at), this));
-    return isNew && this.Bs.push(k.Ci()), k.fence = fence ?? k.fence, k;
+    return isNew && this.Bs.push(k.Ti()), k.fence = fence ?? k.fence, k;
   }
   Nt(at) {
     const id = placeId(at);
@@ -1937,7 +1937,7 @@ var _Transaction = class _Transaction {
     const key = this.key(at);
     return key.se(), key.Ze = this.Ee = !0, freeze(this.Nt(at));
   }
-  $i(at) {
+  Ai(at) {
     this.Ee = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.se();
     const entries = this.c.Bt(at);
@@ -1973,7 +1973,7 @@ var _Transaction = class _Transaction {
     try {
       const result = call(this);
       for (const id of this.F) this.keys.get(id).I(this.D.length > length);
-      return this.Ai(), result;
+      return this.qi(), result;
     } catch (e) {
       for (const undo of this.Bs) undo();
       throw this.D.length = length, this._e = cleared, e;
@@ -1981,8 +1981,8 @@ var _Transaction = class _Transaction {
       _Transaction.P = !1;
     }
   }
-  Ai() {
-    const {Mi: created} = this;
+  qi() {
+    const {$i: created} = this;
     const keys = [ ...this.F ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
     this.hr || (this.hr = keys.some(k => k.entry || k.f.key < (created.get(k.f.store) ?? "")));
     for (const {f: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
@@ -1993,13 +1993,13 @@ var _Transaction = class _Transaction {
   get Hs() {
     return this.Dt.size + this._e.size;
   }
-  get qi() {
+  get Li() {
     return [ ...this.keys.values() ].some(k => k.It);
   }
-  get Li() {
+  get Wi() {
     return this.D.length === this.ar && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).S()));
   }
-  Wi() {
+  Ki() {
     const {c: base, keys} = this;
     return {
       Vt: at => base.Vt(at),
@@ -2020,8 +2020,8 @@ var _Transaction = class _Transaction {
   get size() {
     return this.keys.size + this.D.length + this.Hs;
   }
-  get Ki() {
-    return (4 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Ti, 0);
+  get Ii() {
+    return (4 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Ei, 0);
   }
   Re() {
     const ifs = [ ...this.Dt.values() ];
@@ -2091,7 +2091,7 @@ var Answer = class _Answer extends Promise {
 
 var mustPrecede = (earlier, {U: tx, g: calls}) => earlier.D.length + earlier.Hs + tx.Hs > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.os || c.pe);
 
-var notApplied = () => unavailable("no server has applied the write in time");
+var notApplied = limit => unavailable("no server has applied the write in time" + (limit ? `: ${limit.message}` : ""));
 
 var contentionError = () => new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe");
 
@@ -2106,7 +2106,7 @@ var Writer = class {
     this.c = base, this.R = link, this.d = [], this.Me = [], this.$e = !1, this.ue = !1, 
     this.q = {
       V: 0
-    }, this.Xs = 0, this.ot = 0, this.mr = [], this.ht = 0, this.yr = /* @__PURE__ */ new Set, 
+    }, this.Xs = 0, this.ot = 0, this.yr = [], this.ht = 0, this.gr = /* @__PURE__ */ new Set, 
     this.Qs = call => {
       const tx = new Transaction(this.c);
       this.r(tx, call);
@@ -2115,7 +2115,7 @@ var Writer = class {
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get gr() {
+  get vr() {
     return this.ue;
   }
   get Y() {
@@ -2132,7 +2132,7 @@ var Writer = class {
     const hasDefault = void 0 !== defaultDeadline && void 0 === options.deadline;
     return Answer.of((resolve, reject) => {
       if (Transaction.P) throw badRequest("the function that changes the state must not be async, or write elsewhere");
-      if (this.C) throw this.C;
+      if (this.j) throw this.j;
       if (checkDeadline(defaultDeadline), hasDefault && this.ht >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
         limit: "waiting_writes",
         max: 1e4
@@ -2150,18 +2150,18 @@ var Writer = class {
         reject
       };
       deadline < 2 ** 31 && (call.b = setTimeout(() => this.Zs(), deadline)), this.Y || (this.ot = 0, 
-      this.it = void 0), this.d.push(call), this.R.Bi?.(), call.pe || this.en(1), optimistic && this.tn(call), 
+      this.it = void 0), this.d.push(call), this.R.zi?.(), call.pe || this.en(1), optimistic && this.tn(call), 
       call.H || this.fe();
     }, e => this.R._(e));
   }
   en(change) {
-    this.ht += change, this.R.zi?.();
+    this.ht += change, this.R.Ji?.();
   }
   r(tx, call) {
     this.P = tx;
     const run = part => tx.Us(() => {
       const result = part(tx);
-      if (call.vr?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.br?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
@@ -2198,14 +2198,14 @@ var Writer = class {
     const isReady = this.R.Le();
     if (isReady || (this.it = void 0), isReady && this.d.length) return this.$e ? queueMicrotask(() => this.ct(this.$e)) : void (this.ue || this.Ae || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Ji || this.q.rt && this.Ce(call);
+      const isWary = call => call?.Ui || this.q.rt && this.je(call);
       for (;this.Me.length < 32 && isWary(this.d[0]); ) this.nn(!0);
       this.Me.length || this.nn();
     })));
   }
-  Ce(call) {
+  je(call) {
     const tx = new Transaction(this.c);
-    return !(!call || this.r(tx, call).ne) && [ ...tx.keys.values() ].some(k => k.Ce);
+    return !(!call || this.r(tx, call).ne) && [ ...tx.keys.values() ].some(k => k.je);
   }
   ct(on) {
     for (this.$e = on; on && this.R.Le() && this.d.length; ) this.nn();
@@ -2214,14 +2214,14 @@ var Writer = class {
   async nn(expectsRefusal) {
     const {Me: flights, q: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.rt), {
-      c: !expectsRefusal && flights[flights.length - 1]?.U.Wi() || this.c,
-      Fi: !flights.length,
-      Di: pace.V > 0,
+      c: !expectsRefusal && flights[flights.length - 1]?.U.Ki() || this.c,
+      Di: !flights.length,
+      Ni: pace.V > 0,
       Je: this.$e ? void 0 : this.R.Je?.(),
       r: (tx, call) => this.r(tx, call),
       nt: (tx, call, run) => this.nt(tx, call, run),
       Gs: () => this.Gs(),
-      Ni: () => {
+      Vi: () => {
         this.ot++;
       }
     });
@@ -2232,13 +2232,13 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.rn = !0, flights.every(f => f.rn) && this.Ui();
+    flight.rn = !0, flights.every(f => f.rn) && this.Hi();
   }
   Gs() {
     const {ot: splits, d: unsent} = this;
     const hasTime = call => call.k > performance.now() + 5e3;
     const isEndless = !unsent[0].b && !this.$e;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.yr ].every(writer => writer.d.every(hasTime)))();
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.gr ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
     const {g: calls, U: tx, zt: uses, results} = flight;
@@ -2264,9 +2264,10 @@ var Writer = class {
       }
     });
   }
-  Ui() {
+  Hi() {
     const flights = this.Me.splice(0);
     const time = performance.now();
+    this.mr = flights.find(f => "rate_limited" === f.error?.code)?.error;
     const isContended = flights.some(f => f.error && isOutdated(f.error));
     isContended && (this.Xs += time - (this.it ?? time)), this.it = isContended ? time : void 0;
     for (const {g: calls, results} of flights.filter(f => !f.error)) {
@@ -2282,7 +2283,7 @@ var Writer = class {
     }
     this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
-    this.R.rn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.br) && this.Zs(), 
+    this.R.rn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.wr) && this.Zs(), 
     this.fe(), this.Gt();
   }
   Be(flight, e, later) {
@@ -2293,16 +2294,16 @@ var Writer = class {
     }, e, this.q, this.Xs);
     const {Ut: repeated, cause} = verdict;
     this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.vr = later.concat(c.vr ?? []);
+    for (const c of repeated) c.br = later.concat(c.br ?? []);
     for (const [calls, error] of verdict.M) this.G(calls, error);
-    flight.wr && this.G(repeated, flight.wr);
-    for (const c of verdict.fr ?? []) c.Ii = !0;
-    for (const c of verdict.Vi ?? []) c.Ji = !0;
+    flight.kr && this.G(repeated, flight.kr);
+    for (const c of verdict.fr ?? []) c.Fi = !0;
+    for (const c of verdict.Bi ?? []) c.Ui = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.st++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.br = !0;
-    "neighbour" === cause ? this.ot = Math.max(this.ot, 10) : cause && this.Hi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.d) c.wr = !0;
+    "neighbour" === cause ? this.ot = Math.max(this.ot, 10) : cause && this.Gi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  Hi(wait) {
+  Gi(wait) {
     const {V: retries} = this.q;
     !wait && retries <= 3 || (clearTimeout(this.Ae), this.Ae = setTimeout(() => {
       this.Ae = void 0, this.fe();
@@ -2318,34 +2319,34 @@ var Writer = class {
   Zs() {
     const due = c => performance.now() + 5 >= c.k;
     const isHealthy = this.R.Le();
-    const advise2 = e => this.R.Gi?.(e) ?? e;
+    const advise2 = e => this.R.Qi?.(e) ?? e;
     this.G(this.a.filter(due).filter(c => {
       const left = c.k + 2e3 - performance.now();
-      return !(!c.H && c.br && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Zs(), left), 
+      return !(!c.H && c.wr && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Zs(), left), 
       1));
     }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
     waiting.length && (this.G(waiting.filter(c => c.st > (isHealthy ? 0 : 3)), contentionError()), 
-    this.G(waiting, advise2(notApplied())), this.sn());
+    this.G(waiting, advise2(notApplied(isHealthy ? this.mr : void 0))), this.sn());
   }
   u(e, matches2) {
-    for (const flight of this.Me) flight.wr = e;
+    for (const flight of this.Me) flight.kr = e;
     this.on(e, matches2);
   }
   on(e, matches2 = () => !0) {
     this.G(this.d.filter(matches2), e), this.sn();
   }
   end(e) {
-    this.C = e, clearTimeout(this.Ae), this.Ae = void 0, this.G(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.j = e, clearTimeout(this.Ae), this.Ae = void 0, this.G(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
     this.on(e);
   }
-  Qi() {
+  Xi() {
     return new Promise(done => {
-      this.mr.push(done), this.Gt();
+      this.yr.push(done), this.Gt();
     });
   }
   Gt() {
-    !this.$e && this.ue || this.d.length || this.mr.splice(0).forEach(done => done());
+    !this.$e && this.ue || this.d.length || this.yr.splice(0).forEach(done => done());
   }
 };
 
@@ -2353,10 +2354,10 @@ var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
     super(), this.watch = watch, this.Vt = defaultAt, this.defaultDeadline = defaultDeadline, 
     this.s = new Replica, this.re = /* @__PURE__ */ new Map, this.hn = new WeakCache, 
-    this.versions = /* @__PURE__ */ new Map, this.kr = new WeakCache, this.Or = /* @__PURE__ */ new WeakSet, 
-    this.xr = /* @__PURE__ */ new Set, this.Qt = /* @__PURE__ */ new Set, this.Xt = !1, 
-    this.node = "", this.Xi = /* @__PURE__ */ new Set, this.Yt = 0, this.p = /* @__PURE__ */ new Map, 
-    this.lt = /* @__PURE__ */ new Map, this.Sr = 0, this.dt = [], this.Zt = !1, this.ie = !1, 
+    this.versions = /* @__PURE__ */ new Map, this.Or = new WeakCache, this.xr = /* @__PURE__ */ new WeakSet, 
+    this.Sr = /* @__PURE__ */ new Set, this.Qt = /* @__PURE__ */ new Set, this.Xt = !1, 
+    this.node = "", this.Yi = /* @__PURE__ */ new Set, this.Yt = 0, this.p = /* @__PURE__ */ new Map, 
+    this.lt = /* @__PURE__ */ new Map, this.Pr = 0, this.dt = [], this.Zt = !1, this.ie = !1, 
     this.ut = {}, this.n = new Writer(this, {
       Je: () => this.t.w.Je(),
       send: async body => {
@@ -2376,10 +2377,10 @@ var Core = class extends Emitter {
         }
       },
       Le: () => this.Le,
-      Bi: () => this.t.Dn(),
-      Gi: e => advise(e, this.t.options),
+      zi: () => this.t.Dn(),
+      Qi: e => advise(e, this.t.options),
       _: e => this._(e),
-      zi: () => queueMicrotask(() => {
+      Ji: () => queueMicrotask(() => {
         this.Xt !== this.n.ht > 0 && (this.Xt = !this.Xt, this.h("saving", this.Xt));
       }),
       T: places => this.update(() => {
@@ -2388,7 +2389,7 @@ var Core = class extends Emitter {
       rn: keepsShown => this.update(() => {
         this.Zt = !1;
         const ignoresOwn = keepsShown && !!this.self && !this.watch.dn;
-        this.Pr(!ignoresOwn, ignoresOwn);
+        this.Cr(!ignoresOwn, ignoresOwn);
       })
     }), this.t = new Connection(options, this), this.m = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
   }
@@ -2415,22 +2416,22 @@ var Core = class extends Emitter {
   }
   un(place) {
     this.lt.has(place) || this.lt.set(place, [ this.value(place), this.s.entries.get(place) ]), 
-    this.Cr(place);
+    this.Tr(place);
   }
-  Cr(place) {
+  Tr(place) {
     const store2 = storeOf(place);
     this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
-    for (const length of this.xr) this.Or.delete(this.kr.get(place.slice(0, length)));
+    for (const length of this.Sr) this.xr.delete(this.Or.get(place.slice(0, length)));
   }
   update(change) {
-    this.Sr++;
+    this.Pr++;
     try {
       change();
     } finally {
-      --this.Sr || this.Yi();
+      --this.Pr || this.Zi();
     }
   }
-  Yi() {
+  Zi() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.lt) {
@@ -2438,7 +2439,7 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.Cr(place);
+      this.Tr(place);
     }
     const touched = [ ...this.lt.keys() ];
     this.lt.clear();
@@ -2449,13 +2450,13 @@ var Core = class extends Emitter {
     for (const s of stores) this.h(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
   }
-  Ct() {
-    return this.m.Ct;
+  jt() {
+    return this.m.jt;
   }
-  gi() {
+  vi() {
     return this.n.Y;
   }
-  Tr(what) {
+  Er(what) {
     if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
@@ -2467,15 +2468,15 @@ var Core = class extends Emitter {
   rev() {
     return !this.ie || this.self && !this.t.resume?.peer ? void 0 : this.ln;
   }
-  pi(ok, anew) {
+  mi(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer, this.node = ok.node, this.Yt++, anew && before2 && (this.ut.newPeer = !0, 
-    this.Zi(before2), this.h("locks lost")), !before2 && ok.peer || !this.ut.newSession || this.n.u(sessionEnded, c => c.ur), 
+    this.eo(before2), this.h("locks lost")), !before2 && ok.peer || !this.ut.newSession || this.n.u(sessionEnded, c => c.ur), 
     ok.stream_resumed || (this.ie = !1, this.dt.push({
       reset: "reconnected"
-    })), this.Zt = this.n.gr, this.m.fs(this.t.He, ok.grace_ms), this.Er(ok.rights);
+    })), this.Zt = this.n.vr, this.m.fs(this.t.He, ok.grace_ms), this.Rr(ok.rights);
   }
-  Zi(before2) {
+  eo(before2) {
     const {peers} = this.s;
     const old = peers.get(before2);
     old && this.self && (this.an = before2, peers.delete(before2), peers.set(this.self, {
@@ -2484,20 +2485,20 @@ var Core = class extends Emitter {
       state: "attached"
     }), this.h("peers"));
   }
-  Er(rights) {
+  Rr(rights) {
     this.rights = rights, this.h("rights");
   }
-  Cs() {
-    this.m.Cs();
+  js() {
+    this.m.js();
   }
-  mi(e) {
+  yi(e) {
     this.ut.newSession = !0, this.m.end(), this.n.u(e), this.ie = !1, this.dt = [], 
     this.Zt = !1;
   }
-  fi(e) {
+  pi(e) {
     this.n.u(e);
   }
-  Rr() {
+  _r() {
     if (this.self) return;
     const {session} = this.s;
     const before2 = this.t.resume?.session;
@@ -2516,22 +2517,22 @@ var Core = class extends Emitter {
       }
     }), this.n.fe();
   }
-  ci(frame) {
-    if (frame.rights) return this.Er(frame.rights);
+  li(frame) {
+    if (frame.rights) return this.Rr(frame.rights);
     if (frame.tally) return this.h("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this._(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.h("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
     this.dt.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.ln = frame.rev, 
-    frame.snapshot && (this.ie = !0)), this.update(() => this.Pr()), frame.snapshot && this.ie && (this.h("complete"), 
+    frame.snapshot && (this.ie = !0)), this.update(() => this.Cr()), frame.snapshot && this.ie && (this.h("complete"), 
     this.n.fe());
   }
-  eo(frame) {
-    return !!this.n.gr && (this.Zt || this.watch.dn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  so(frame) {
+    return !!this.n.vr && (this.Zt || this.watch.dn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  Pr(below, ignoresOwn) {
+  Cr(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.dt[0]) && !this.eo(frame); ) this.dt.shift(), below = this.Ms(frame, ignoresOwn) || below;
+    for (;(frame = this.dt[0]) && !this.so(frame); ) this.dt.shift(), below = this.Ms(frame, ignoresOwn) || below;
     below && this.n.sn();
   }
   Ms(frame, ignoresOwn) {
@@ -2543,7 +2544,7 @@ var Core = class extends Emitter {
         for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.un(at);
         const own = this.s.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
-        this.an = void 0, next.Si(this.watch.We.messages), this.Yt++, this.Rr(), this.h("replaced", frame.rev), 
+        this.an = void 0, next.Pi(this.watch.We.messages), this.Yt++, this._r(), this.h("replaced", frame.rev), 
         this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2560,7 +2561,7 @@ var Core = class extends Emitter {
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Rr(), 
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this._r(), 
     this.h("session")), "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
     "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
@@ -2607,35 +2608,35 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Ke = /* @__PURE__ */ new Map, this.Ie = /* @__PURE__ */ new Map, 
-    this._r = 0, this.fn = 0, core.o("locks lost", () => this.Mr(notInRoom)), core.o("freeze", () => {
-      this.Ke.size && (this.fn++, core.t.w.ti(), core.t.we());
+    this.Mr = 0, this.fn = 0, core.o("locks lost", () => this.$r(notInRoom)), core.o("freeze", () => {
+      this.Ke.size && (this.fn++, core.t.w.si(), core.t.we());
     }), core.o("lease", () => {
       const {status} = core.t;
-      core.m.xe && this.Mr("closed" === status || core.n.C ? notInRoom : unconfirmed);
+      core.m.xe && this.$r("closed" === status || core.n.j ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
       const held = this.Ie.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.pn(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this._r = rev;
-      for (const [place, held] of this.Ie) this.$r(place, held.fence) && held.pn(gone);
+      this.Mr = rev;
+      for (const [place, held] of this.Ie) this.Ar(place, held.fence) && held.pn(gone);
       for (const place of core.s.locks.keys()) this.mn(place);
     }), core.o("locks", e => e && this.mn(placeId(e)));
   }
-  Ar(place, fence) {
+  qr(place, fence) {
     return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  $r(place, fence) {
-    return fence <= this._r && !this.Ar(place, fence);
+  Ar(place, fence) {
+    return fence <= this.Mr && !this.qr(place, fence);
   }
-  Mr(why) {
+  $r(why) {
     for (const h of this.Ie.values()) h.pn(why);
   }
   mn(place) {
     const {s: replica, self} = this.e;
     const stray = !this.Ke.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.qr(place, this.release(place, stray.fence));
+    stray && this.Lr(place, this.release(place, stray.fence));
   }
-  async qr(place, turn) {
+  async Lr(place, turn) {
     this.Ke.set(place, turn), await turn, this.Ke.get(place) === turn && this.Ke.delete(place);
   }
   release(place, fence, wasLost) {
@@ -2651,16 +2652,16 @@ var Locks = class {
     }, {
       pe: !0
     }).catch(e => {
-      ("not_holder" === e.code || writer.C && e !== roomLeft) && wasLost?.();
+      ("not_holder" === e.code || writer.j && e !== roomLeft) && wasLost?.();
     });
   }
-  async Lr(at, work, {wait = 1 / 0, signal}, lends) {
+  async Wr(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Ke.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.qr(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Lr(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2676,7 +2677,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.ze(() => queued && this.so(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.ze(() => queued && this.no(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.Y && !signal?.aborted) {
@@ -2689,7 +2690,7 @@ var Locks = class {
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !fence || endedFence >= fence || replica !== this.e.s && this.$r(place, fence); ) {
+      for (timer = abortIn(left() + 2e3); !fence || endedFence >= fence || replica !== this.e.s && this.Ar(place, fence); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.s;
         const askedAt = now();
@@ -2707,7 +2708,7 @@ var Locks = class {
     }
     return this.Rt(at, fence, stop, work, release, lends);
   }
-  so(at) {
+  no(at) {
     this.Ie.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
@@ -2748,8 +2749,8 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.He || now() - sentAt > lease.Es) || !this.Ar(placeId(at), fence);
-    for (;unsure || !lease.wi(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.He || now() - sentAt > lease.Es) || !this.qr(placeId(at), fence);
+    for (;unsure || !lease.ki(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.Ne({
         do: "validate",
@@ -2786,7 +2787,7 @@ var Locks = class {
         ...at,
         fence
       },
-      Oi: () => lose(gone)
+      xi: () => lose(gone)
     }), core.m.xe && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2797,7 +2798,7 @@ var Locks = class {
     } catch (e) {
       throw guard.qe ?? e;
     } finally {
-      guard.no = !0, core.re.delete(place), await core.Tr(release().then(endTurn));
+      guard.ro = !0, core.re.delete(place), await core.Er(release().then(endTurn));
     }
     if (guard.qe) throw guard.qe;
     return result;
@@ -2876,7 +2877,7 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.r = attempt, this.yn = free, this.Kr = !1, this.es = () => {
+    this.e = core, this.at = at, this.r = attempt, this.yn = free, this.Ir = !1, this.es = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
@@ -2886,10 +2887,10 @@ var Claim = class {
           ...at
         },
         Xe: () => this.Xe,
-        co: this
+        lo: this
       }) : core.m.u(name);
     }, this.getState = () => {
-      const holder = this.Ir(this.e.N(this.at));
+      const holder = this.Fr(this.e.N(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
       const now2 = mine && (this.e.m.xe || this.Xe <= 0) ? free : {
         mine,
@@ -2906,7 +2907,7 @@ var Claim = class {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Vs(self.peer);
-        const holder = this.Ir(key.entry);
+        const holder = this.Fr(key.entry);
         return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.vn) && sending(this.bind(key, key.exists ? key.S() : self.user ?? !0, ttl)), 
         {
           mine: !0,
@@ -2930,7 +2931,7 @@ var Claim = class {
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.oo(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.ao(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
@@ -2954,7 +2955,7 @@ var Claim = class {
   count() {
     const {e: core, a: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.N(this.at) ?? {};
-    sent && sent.ro !== rev && (this.a = void 0, expiry && expiry !== this.ft?.tt && by?.peer === core.self && (this.ft = {
+    sent && sent.io !== rev && (this.a = void 0, expiry && expiry !== this.ft?.tt && by?.peer === core.self && (this.ft = {
       tt: expiry,
       k: sent.x + .999 * (Date.parse(expiry) - Date.parse(at)),
       ss: sent.ss
@@ -2963,12 +2964,12 @@ var Claim = class {
   get vn() {
     return this.gn < this.e.t.Q + 250;
   }
-  get io() {
+  get oo() {
     const {ft: counted} = this;
     return counted && counted.tt === this.e.N(this.at)?.expires_at ? counted.ss - now() : this.gn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.Ri ?? (key.exists && !this.vn ? this.io : 1 / 0);
+    const kept = key._i ?? (key.exists && !this.vn ? this.oo : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2983,9 +2984,9 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  oo() {
-    if (this.Kr || !this.self) return;
-    this.Kr = !0;
+  ao() {
+    if (this.Ir || !this.self) return;
+    this.Ir = !0;
     const {mine, holder} = this;
     !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.W(key => key.Vs(holder.peer, this.e.self) && !this.vn && this.bind(key, key.S()));
   }
@@ -2995,7 +2996,7 @@ var Claim = class {
     let sent;
     const attempt = key => run(key, ttl => {
       key.entry === core.N(at) && (this.a = sent = {
-        ro: key.entry?.rev,
+        io: key.entry?.rev,
         x: now(),
         ss: now() + ttl
       }, queueMicrotask(this.es));
@@ -3010,7 +3011,7 @@ var Claim = class {
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  Ir(entry) {
+  Fr(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -3068,11 +3069,11 @@ var Watch = class {
   ns(topic) {
     if (!matches(this.We.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Fr() {
+  Dr() {
     if (this.We.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  ao() {
-    this.Fr(), this.ns("~presence");
+  ho() {
+    this.Dr(), this.ns("~presence");
   }
 };
 
@@ -3119,7 +3120,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Nr(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Vr(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3135,14 +3136,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.P) return this.list(prefix).map(item2 => this.Nr(item2, "value", item2.key));
-    const {kr: lists, Or: freshLists, xr: prefixLengths} = this.e;
+    if (this.e.n.P) return this.list(prefix).map(item2 => this.Vr(item2, "value", item2.key));
+    const {Or: lists, xr: freshLists, Sr: prefixLengths} = this.e;
     const start = placeId({
       store: this.y,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Dr = !0, freshLists.has(old)) return old;
+    if (this.Nr = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3194,7 +3195,7 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Nr(holder, field, key) {
+  Vr(holder, field, key) {
     const {n: writer} = this.e;
     const tx = writer.P;
     const at = {
@@ -3210,10 +3211,10 @@ var Store = class _Store {
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Vr(`key ${place}`, () => listener(this.get(key)));
+    return this.Br(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Vr(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Dr && listener()) ];
+    const stops = [ this.Br(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Nr && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3223,7 +3224,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Vr(topic, listener) {
+  Br(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3242,7 +3243,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.W(key, tx => options.absent && tx.Ei() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.W(key, tx => options.absent && tx.Ri() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
@@ -3313,7 +3314,7 @@ var Store = class _Store {
   }
   re() {
     const fences = new Map(this.e.re);
-    for (const {at, fence, qe: loss, no: hasEnded} of this.E ?? []) {
+    for (const {at, fence, qe: loss, ro: hasEnded} of this.E ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3352,10 +3353,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.r(() => locks.Lr(this.Br("fenced", key, work, options), run, options, !1).then(refuseGenerator));
+    return this.r(() => locks.Wr(this.zr("fenced", key, work, options), run, options, !1).then(refuseGenerator));
   }
   lock(key, work, options = {}) {
-    return this.r(() => this.locks.Lr(this.Br("lock", key, work, options), lock => work(lock), options, !0).then(refuseGenerator));
+    return this.r(() => this.locks.Wr(this.zr("lock", key, work, options), lock => work(lock), options, !0).then(refuseGenerator));
   }
   breakLock(key, options) {
     return this.r(async () => {
@@ -3374,7 +3375,7 @@ var Store = class _Store {
       }
     });
   }
-  Br(call, key, work, options) {
+  zr(call, key, work, options) {
     checkOptions(call, options, "wait signal"), refuseGenerator(work);
     const at = this.at(key);
     const isHeld = this.E?.some(g => placeId(g.at) === placeId(at));
@@ -3424,9 +3425,9 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      js: token => {
+      Cs: token => {
         const saved = recalled.peerFor(token);
-        if (!saved?.user || saved.user === (this.zr ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
+        if (!saved?.user || saved.user === (this.Jr ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
@@ -3438,7 +3439,7 @@ var Room = class extends Store {
     }), this.On = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Qt = void 0)), 
-    this.xn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Jr({
+    this.xn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Ur({
       name: "",
       data: null,
       ...this.Sn
@@ -3472,10 +3473,10 @@ var Room = class extends Store {
     this.e.cn = on, this.e.n.fe();
   }
   addSuccessor(next) {
-    this.e.n.yr.add(next.e.n);
+    this.e.n.gr.add(next.e.n);
   }
   expectUser(user) {
-    this.zr = user;
+    this.Jr = user;
   }
   setAuthor(author) {
     this.e.n.Ht = author;
@@ -3484,7 +3485,7 @@ var Room = class extends Store {
     this.e.n.on(error, call => !call.pe && matches2(call.Ht));
   }
   endWrites(error = roomLeft) {
-    this.e.n.C = error;
+    this.e.n.j = error;
   }
   onSaving(listener) {
     return this.e.o("saving", listener);
@@ -3511,15 +3512,15 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Ur().peers;
+    return this.Hr().peers;
   }
   get others() {
-    return this.e.watch.Fr(), this.Ur().others;
+    return this.e.watch.Dr(), this.Hr().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
   }
-  Ur() {
+  Hr() {
     const {Yt: version, s: replica} = this.e;
     if (this.kn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
@@ -3554,9 +3555,9 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.r(() => this.Jr(self));
+    return this.r(() => this.Ur(self));
   }
-  async Jr(self) {
+  async Ur(self) {
     const own = copy(self, "self");
     Object.assign(this.Sn, own), await ask(this.e, {
       ...own,
@@ -3672,18 +3673,18 @@ var Room = class extends Store {
     this.On.set(value);
   }
   get presence() {
-    return this.e.watch.ao(), this.On.others;
+    return this.e.watch.ho(), this.On.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  ho() {
+  co() {
     const {t: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
     this.xn();
   }
   async leave() {
-    this.endWrites(), await this.e.Tr(this.e.n.Qi()), this.e.m.end(!0), this.xn(), await this.e.t.leave();
+    this.endWrites(), await this.e.Er(this.e.n.Xi()), this.e.m.end(!0), this.xn(), await this.e.t.leave();
   }
 };
 
