@@ -31,6 +31,10 @@ func (s *Service) takeTenantRate(c *fsm.Command, a Arrival, t *Ticket) *wire.Err
 	if len(policies) == 0 || !s.mayShed(c, a) {
 		return nil
 	}
+	// Until its own registration, a node that has just started replays the policies and debts of the past.
+	if self, _ := v.Node(s.node.ID()); self.Incarnation != s.node.Incarnation() {
+		return nil
+	}
 	rights, no := v.Rights(c.Room, &c.Caller)
 	// Many commands reach the log even if they are forbidden. They must not keep the writes of others out meanwhile.
 	mayCount := no == nil && rights.MayChange(c)
