@@ -22,7 +22,7 @@ import (
 
 const (
 	tenantPerS = 50
-	tenSeconds = 10 * time.Second
+	rateWindow = 10 * time.Second
 )
 
 // limited is a cluster with tokens, in which the rooms acme-* may make tenantPerS writes a second.
@@ -89,9 +89,9 @@ func TestG12_ATenantGetsItsRateThroughOneNodeOrAll(t *testing.T) {
 			memnet.Run(t, fmt.Sprint(transport, "/", nodes), func(t *testing.T) {
 				l := startLimited(t, "")
 				writers, began := l.writers(transports[transport], role, nodes), time.Now()
-				o := offer(writers, 3*tenantPerS, tenSeconds+2*time.Second)
-				wantRate(t, o.appliedIn(began, tenSeconds), tenantPerS)
-				wantRate(t, o.appliedIn(began.Add(2*time.Second), tenSeconds), tenantPerS)
+				o := offer(writers, 3*tenantPerS, rateWindow+2*time.Second)
+				wantRate(t, o.appliedIn(began, rateWindow), tenantPerS)
+				wantRate(t, o.appliedIn(began.Add(2*time.Second), rateWindow), tenantPerS)
 				if e := o.lastRefusal; len(o.refused) != 1 || e.Code != wire.RateLimited || e.Details["reason"] != "policy" ||
 					e.Details["limit"] != "total_writes_per_s" || e.Details["max"] != float64(tenantPerS) {
 					t.Errorf("%v; the last refusal is %+v", o, e)
@@ -108,7 +108,7 @@ func TestG12_ClientsThatRetryGetTheirTenantsRate(t *testing.T) {
 		memnet.Run(t, name, func(t *testing.T) {
 			l := startLimited(t, "")
 			room := l.join("guest", "acme-1")
-			ctx, cancel := context.WithTimeout(t.Context(), tenSeconds)
+			ctx, cancel := context.WithTimeout(t.Context(), rateWindow)
 			defer cancel()
 			backends := []*client.HTTP{httpTo(t, l.as("server", 0)), httpTo(t, l.as("server", 1)), httpTo(t, l.as("server", 2))}
 			var applied atomic.Int64
@@ -140,10 +140,10 @@ func TestG12_GuestsLeaveTheReserveOfATenantsRate(t *testing.T) {
 		guests, backends, began := l.writers(socketWriter, "guest", 3), l.writers(httpWriter, "server", 3), time.Now()
 		var flood *offered
 		var flooding sync.WaitGroup
-		flooding.Go(func() { flood = offer(guests, 4*tenantPerS, tenSeconds) })
-		backend := offer(backends, tenantPerS*3/10, tenSeconds)
+		flooding.Go(func() { flood = offer(guests, 4*tenantPerS, rateWindow) })
+		backend := offer(backends, tenantPerS*3/10, rateWindow)
 		flooding.Wait()
-		wantRate(t, flood.appliedIn(began, tenSeconds), tenantPerS*6/10)
+		wantRate(t, flood.appliedIn(began, rateWindow), tenantPerS*6/10)
 		if len(backend.refused) > 0 || !strings.Contains(flood.lastRefusal.Message, "reserves the rest") {
 			t.Errorf("the backend: %v; the guests are told: %v", backend, flood.lastRefusal)
 		}
