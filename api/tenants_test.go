@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"conclave/client/wire"
 	"conclave/internal/memnet"
@@ -91,6 +92,32 @@ func TestMetrics_CoverTheTenantsThatAreNearestToTheirLimits(t *testing.T) {
 		}
 		if got := strings.Count(text, "\nconclave_tenant_writes_total{"); got != 100 {
 			t.Errorf("%d tenants have metrics", got)
+		}
+	})
+}
+
+// A request counts as a repeat if its id is below that of the hello.
+func TestG12_RepeatsCannotExceedATenantsRateForLong(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		const perS, lasts = 5, 20
+		s := newTestServer(t, Config{})
+		s.do("PUT", "/v1/policy?rooms=r", fmt.Sprintf(`{"limits":{"total_writes_per_s":%d},"roles":{}}`, perS)).want(200)
+		first, c := s.sockets().dial("r"), s.sockets().dial("r")
+		first.must(&first.hello, "hello", `"v":1,"client":"the-same-client-twice"`)
+		c.id = 1_000_000
+		c.must(nil, "hello", `"v":1,"client":"the-same-client-twice",`+first.resume(0))
+		c.id = first.id
+		applied := 0
+		for i := range 10 * perS * lasts {
+			if f := c.do("put", fmt.Sprintf(`"key":"k","value":%d`, i)); f.Error == nil {
+				applied++
+			} else if f.Error.Details["limit"] != "total_writes_per_s" || i < 10*perS {
+				t.Fatalf("write %d: %v", i, f.Error)
+			}
+			time.Sleep(time.Second / (10 * perS))
+		}
+		if want := perS * (lasts + 11); applied < want*8/10 || applied > want*12/10 {
+			t.Errorf("%d writes were applied, want about %d: the rate, a burst and the longest debt", applied, want)
 		}
 	})
 }

@@ -88,6 +88,13 @@ func (r *Rate) AllowsRest(now time.Duration, q Quota, guest bool) bool {
 	return wait <= rateBurst
 }
 
+// CheckRepeat is Check for a write that its client says it has sent before. Refusing one costs a reconnect, so it may run
+// up the whole debt. It is not exempt, because any client can say that.
+func (r *Rate) CheckRepeat(now time.Duration, q Quota, guest bool) (pause time.Duration, byReserve bool) {
+	wait, byReserve := r.wait(now, q, guest)
+	return max(wait-longestDebt, 0), byReserve
+}
+
 // wait returns how long it takes until the buckets of a caller have a token for another write.
 func (r *Rate) wait(now time.Duration, q Quota, guest bool) (wait time.Duration, byReserve bool) {
 	wait = r.all.wait(now, q.PerS)

@@ -18,7 +18,7 @@ type pendingWrite struct {
 }
 
 // takeTenantRate refuses a command if one of its tenants has used up total_writes_per_s. It spares what an overload
-// spares.
+// spares, but a socket's repeats only until the tenant has the longest debt.
 func (s *Service) takeTenantRate(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 	v := s.node.View()
 	var policies []fsm.PolicyInfo
@@ -28,7 +28,7 @@ func (s *Service) takeTenantRate(c *fsm.Command, a Arrival, t *Ticket) *wire.Err
 	for _, room := range t.written {
 		policies = appendRated(policies, v, room)
 	}
-	if len(policies) == 0 || !s.mayShed(c, a) {
+	if len(policies) == 0 || !s.mayShed(c, Arrival{}) {
 		return nil
 	}
 	// Until its own registration, a node that has just started replays the policies and debts of the past.
@@ -39,7 +39,7 @@ func (s *Service) takeTenantRate(c *fsm.Command, a Arrival, t *Ticket) *wire.Err
 	// Many commands reach the log even if they are forbidden. They must not keep the writes of others out meanwhile.
 	mayCount := no == nil && rights.MayChange(c)
 	var bad *wire.Error
-	if t.pending, bad = s.Tenants.admit(policies, rights.Reserve() > 0, mayCount, a.Place > 1); bad != nil {
+	if t.pending, bad = s.Tenants.admit(policies, rights.Reserve() > 0, mayCount, a); bad != nil {
 		s.limits.NoteRefusedByPolicy()
 	}
 	return bad
@@ -55,15 +55,14 @@ func appendRated(list []fsm.PolicyInfo, v *fsm.View, room string) []fsm.PolicyIn
 }
 
 // admit checks the rates of all policies. If they allow a write and it may count, it is pending until settle is called.
-// continues says that an earlier write of its request was admitted.
-func (t *Tenants) admit(policies []fsm.PolicyInfo, guest, mayCount, continues bool) (pendingWrite, *wire.Error) {
+func (t *Tenants) admit(policies []fsm.PolicyInfo, guest, mayCount bool, a Arrival) (pendingWrite, *wire.Error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	w := pendingWrite{guest: guest}
 	for _, p := range policies {
 		account, q := t.account(p.Rooms), quotaOf(p)
-		if !continues || !account.rate.AllowsRest(t.now(), q, guest) {
-			if bad := account.check(t.now(), q, guest); bad != nil {
+		if a.Place <= 1 || !account.rate.AllowsRest(t.now(), q, guest) {
+			if bad := account.check(t.now(), q, guest, a.Repeat); bad != nil {
 				return pendingWrite{}, bad
 			}
 		}
@@ -76,8 +75,12 @@ func (t *Tenants) admit(policies []fsm.PolicyInfo, guest, mayCount, continues bo
 }
 
 // check refuses a write that the rate does not allow, and counts the refusal.
-func (a *tenantAccount) check(now time.Duration, q admission.Quota, guest bool) *wire.Error {
-	pause, byReserve := a.rate.Check(now, q, guest)
+func (a *tenantAccount) check(now time.Duration, q admission.Quota, guest, repeat bool) *wire.Error {
+	check := a.rate.Check
+	if repeat {
+		check = a.rate.CheckRepeat
+	}
+	pause, byReserve := check(now, q, guest)
 	if pause == 0 {
 		return nil
 	}
