@@ -307,3 +307,20 @@ func TestMetrics_ARestartedNodeDoesNotCountATenantsWritesAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestG12_ANodeThatReplaysItsLogEnforcesNoFormerRate(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := Start(t, Options{Sim: sim.Options{Sync: time.Millisecond}, CommandCost: 100 * time.Millisecond})
+		write := []writer{httpWriter(s, 0, "acme", "")}
+		s.setPolicy(t, "acme", `{"limits":{"total_writes_per_s":2},"roles":{}}`)
+		if before := offer(write, 5, 10*time.Second); before.refused["total_writes_per_s"] == 0 {
+			t.Fatalf("the rate has refused nothing: %v", before)
+		}
+		s.setPolicy(t, "acme", anyPolicy)
+		s.Kill(0)
+		s.Restart(0)
+		if after := offer(write, 5, 5*time.Second); after.refused["total_writes_per_s"] > 0 || len(after.applied) == 0 {
+			t.Errorf("without a limit: %v", after)
+		}
+	})
+}

@@ -146,7 +146,8 @@ Pass the same --user and --key as to revoke: conclave policy revocations lists t
 				return err
 			}
 			if !lifted {
-				cli.PrintLine(cmd.ErrOrStderr(), "warning: %q was not revoked, so nothing has changed", name)
+				cli.PrintLine(cmd.ErrOrStderr(), "warning: %q was not revoked with exactly these flags, so nothing has "+
+					"changed; conclave policy revocations shows each user with its key", name)
 			}
 			answer := map[string]any{"unrevoked": cmp.Or(user, key), "lifted": lifted}
 			if user != "" && key != "" {
