@@ -1,7 +1,7 @@
 package stack
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -123,12 +123,13 @@ func TestG12_AnOverloadCostsNoPeerAndNoLock(t *testing.T) {
 		var flooding sync.WaitGroup
 		var flood *offered
 		flooding.Go(func() { flood = offer(writers, 2*capacity, 8*time.Second) })
-		time.Sleep(6 * time.Second)
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		defer cancel()
+		time.Sleep(7 * time.Second) // a release queues like any write, and succeeds only if its lock has lasted
 		for _, lock := range []*client.Lock{overSocket, overHTTP} {
-			must(t, lock.Err())
-			must(t, lock.Unlock(ctx))
+			flooding.Go(func() {
+				if err := errors.Join(lock.Err(), lock.Unlock(t.Context())); err != nil {
+					t.Error(err)
+				}
+			})
 		}
 		flooding.Wait()
 		if flood.refused["overload"] == 0 || room.Peer() != peer {

@@ -135,7 +135,7 @@ func TestDev_ends_if_a_node_cannot_start(t *testing.T) {
 	}
 	args := []string{"dev", "--nodes", "1", "--http-port", "0", "--peer-port", "0", "--data", data}
 	out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "n1 did not start") {
+	if err == nil || !strings.Contains(string(out), "n1 did not start: usage: --data") {
 		t.Errorf("got %v: %s", err, out)
 	}
 }

@@ -162,7 +162,7 @@ func (h *history) record(op porcupine.Operation, key string, err error) bool {
 		h.ops[key] = append(h.ops[key], op)
 	case op.Input.(registerInput).do == "get":
 		// No answer to a read says nothing.
-	case errors.Is(err, context.Canceled): // the history was stopped before the write was sent
+	case errors.As(err, new(*client.InterruptedError)): // it was never sent: the history has stopped, or a seal was pending
 		h.notApplied++
 	default:
 		h.problems = append(h.problems, fmt.Sprintf("%s %s: %v", op.Input.(registerInput).do, key, err))

@@ -27,6 +27,7 @@ func TestProduction_the_steps_of_each_template(t *testing.T) {
 cd "$WORK/app-` + name + `/rooms.example.com"
 await public rooms.example.com /readyz
 prints 'already matches' conclave apply
+public rooms.example.com /v1/rooms/lobby -X PUT -H "Authorization: Bearer $(sign app server lobby)" --json '{}'
 public rooms.example.com /v1/rooms/lobby/peers -H "Authorization: Bearer $(sign ada guest lobby)" \
   -H 'Origin: https://your.app' --json '{"ttl_ms":10000}'
 systemctl stop conclave

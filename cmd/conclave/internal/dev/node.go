@@ -117,11 +117,14 @@ func (n *devNode) copyLines(log io.Writer, r io.Reader) {
 	for {
 		line, err := lines.ReadString('\n')
 		if line != "" {
-			n.last = strings.TrimSuffix(line, "\n")
+			text := strings.TrimSuffix(line, "\n")
+			if !strings.HasSuffix(text, " serve --help") { // this hint follows the cause of a usage error
+				n.last = text
+			}
 			io.WriteString(log, line) // ignore the error: if the disk is full, the node reports it
 			if n.logs {
-				n.out.print("%s | %s", n.id, n.last)
-			} else if m := refusalLine.FindStringSubmatch(n.last); m != nil {
+				n.out.print("%s | %s", n.id, text)
+			} else if m := refusalLine.FindStringSubmatch(text); m != nil {
 				n.out.print("%s%s", m[1], strings.ReplaceAll(m[2], `\"`, "'"))
 			}
 		}
