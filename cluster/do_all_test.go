@@ -71,7 +71,7 @@ func TestDoAll_NoGroupFollowsOneThatHasFailed(t *testing.T) {
 		resume := holdEntries(node.leader.leads())
 		node.DoAll(calls)
 		resume()
-		if _, unknown := errors.AsType[*UnknownError](calls[0].Err); !unknown || calls[255].Err != error(errAfterFailure) {
+		if _, unknown := errors.AsType[*UnknownError](calls[0].Err); !unknown || !errors.Is(calls[255].Err, errAfterFailure) {
 			t.Errorf("the first call got %v, and the last %v", calls[0].Err, calls[255].Err)
 		}
 	})
