@@ -107,6 +107,15 @@ class Cluster(contextlib.ExitStack):
         return conclave.join(room, **defaults | options)
 
 
+async def stop_accepting(server):
+    """Call this before closing a server to which a background thread, such as that of the seals, may connect.
+
+    asyncio leaks a connection that it has accepted in the round in which its server closes.
+    """
+    asyncio.get_running_loop().remove_reader(server.sockets[0])
+    await asyncio.sleep(0)
+
+
 class Proxy:
     """While `lose` is "requests" or "responses", that direction carries nothing. `lost` has what was dropped."""
 
@@ -120,8 +129,11 @@ class Proxy:
         return self
 
     async def __aexit__(self, *_):
+        await stop_accepting(self._server)
         self._server.close()
+        self._server.abort_clients()
         self.cut()
+        await self._server.wait_closed()
         await asyncio.gather(*self._tasks)
 
     def cut(self):

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from aiohttp import web
-from nodes import PATIENCE, until
+from nodes import PATIENCE, stop_accepting, until
 
 import conclave
 from conclave import _http_async, _http_queue, _http_request
@@ -60,12 +60,14 @@ async def crowded(monkeypatch):
     server = Crowded()
     runner = web.ServerRunner(web.Server(server.handle), shutdown_timeout=0.1)
     await runner.setup()
-    await web.TCPSite(runner, "127.0.0.1", 0).start()
+    site = web.TCPSite(runner, "127.0.0.1", 0)
+    await site.start()
     server.url = f"http://127.0.0.1:{runner.addresses[0][1]}"
     async with conclave.AsyncClient(server.url, timeout=PATIENCE) as server.client:
         yield server
         await server.finish()
         assert (server.queue.in_flight, server.queue.rooms) == (0, {})
+    await stop_accepting(site._server)
     await runner.cleanup()
 
 
