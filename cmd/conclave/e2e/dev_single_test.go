@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -88,9 +89,9 @@ func TestDev_two_single_nodes_run_side_by_side_on_free_ports(t *testing.T) {
 func TestDev_announces_the_cluster_only_when_every_node_is_ready(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	data := t.TempDir()
+	data, peerPort := t.TempDir(), strconv.Itoa(freePorts(t, 3))
 	for range 3 { // a new cluster, and two restarts
-		d := startReadyDev(t, "--data", data)
+		d := startReadyDev(t, "--data", data, "--peer-port", peerPort)
 		for _, server := range d.Servers {
 			d.Servers = []string{server}
 			d.call(t, "health")
@@ -103,7 +104,8 @@ func TestDev_starts_from_a_copied_data_directory(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	data, copied := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "copy")
-	original := startReadyDev(t, "--data", data, "--timeout", "500ms")
+	// The later starts keep these ports. Another process could take a port of the kernel's choice in between.
+	original := startReadyDev(t, "--data", data, "--timeout", "500ms", "--peer-port", strconv.Itoa(freePorts(t, 3)))
 	original.call(t, "put", "demo", "k", "7", "--open", "5m")
 	original.stop()
 	if err := os.CopyFS(copied, os.DirFS(data)); err != nil {

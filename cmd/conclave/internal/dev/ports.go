@@ -31,7 +31,12 @@ func (p *portPicker) pick(flag string, first, offset int) (string, error) {
 	if first == 0 {
 		offset = 0
 	}
-	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", LoopbackAddr(first+offset))
+	return p.hold(LoopbackAddr(first + offset))
+}
+
+// hold listens on an address, and returns it with the port that it has got.
+func (p *portPicker) hold(addr string) (string, error) {
+	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		return "", fmt.Errorf("%w (is another dev running? Stop it, or set both --http-port and --peer-port)", err)
 	}
@@ -55,15 +60,21 @@ func (o *options) addresses() (nodes []*devNode, page string, err error) {
 	defer ports.release()
 	for i := range o.nodes {
 		node := &devNode{id: fmt.Sprintf("n%d", i+1)}
-		if node.http, err = ports.pick("http-port", o.httpPort, i); err != nil {
-			return nil, "", err
-		}
 		if o.peerPort == 0 && len(former) == o.nodes {
-			node.peer = former[i]
-		} else if node.peer, err = ports.pick("peer-port", o.peerPort, i); err != nil {
+			node.peer, err = ports.hold(former[i])
+		} else {
+			node.peer, err = ports.pick("peer-port", o.peerPort, i)
+		}
+		if err != nil {
 			return nil, "", err
 		}
 		nodes = append(nodes, node)
+	}
+	// These come second, so that a free port is never one of the former peer ports.
+	for i, node := range nodes {
+		if node.http, err = ports.pick("http-port", o.httpPort, i); err != nil {
+			return nil, "", err
+		}
 	}
 	page = LoopbackAddr(o.httpPort + Nodes)
 	if o.httpPort == 0 {
