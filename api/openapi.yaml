@@ -3168,7 +3168,7 @@ components:
               expires_in_ms: {$ref: "#/components/schemas/Millis", description: "The remaining time according to the leader. It is absent in snapshots, if the leader is unreachable, and for a lock without a TTL."}
               ttl_ms: {$ref: "#/components/schemas/Millis", description: "With `who`, the full length of the lease."}
               delay_ms: {$ref: "#/components/schemas/Millis"}
-              passive: {const: true, description: The grant does not keep its room alive.}
+              passive: {type: boolean, const: true, description: The grant does not keep its room alive.}
               data: {$ref: "#/components/schemas/Value"}
               user: {type: string, description: This field and the next three are present only with `who`.}
               peer: {$ref: "#/components/schemas/ID"}
@@ -3182,7 +3182,7 @@ components:
             properties:
               owner: {type: string}
               since: {$ref: "#/components/schemas/Time"}
-              passive: {const: true, description: The request is for a passive lock.}
+              passive: {type: boolean, const: true, description: The request is for a passive lock.}
               user: {type: string, description: This field and the next three are present only with `who`.}
               peer: {$ref: "#/components/schemas/ID"}
               name: {type: string, description: The name of the peer.}
