@@ -108,7 +108,7 @@ export const keywords: Record<string, string> = {
   'operations.html#high-availability-and-failover':
     'the leader crashes, a node dies, leader dies, redundancy, how many nodes, a node goes down, server crashes, fault tolerance',
   'operations.html#system-requirements':
-    'do I need a database, dependencies, change the port, listen address, supported platforms, Windows, macOS, ARM, hardware, which ports to open, firewall, disk space, data directory grows',
+    'do I need a database, dependencies, change the port, listen address, supported platforms, Windows, macOS, ARM, hardware, which ports to open, firewall, disk space, data directory grows, too many open files',
   'policies.html#actions': 'who can send messages, who can end the room, permissions, read-only',
   'policies.html#patterns-and-variables':
     'guests delete the posts of others, protect the keys of other people, only edit their own data, ownership, wildcard',
@@ -179,7 +179,8 @@ export const keywords: Record<string, string> = {
     'am I the host, my user ID, make somebody a host, co-host, hand over the host role',
   'tasks.html#find-out-who-wrote-a-value': 'author, who changed a key, timestamp',
   'tasks.html#choose-between-a-key-a-message-and-presence': 'difference, state or events, data modeling',
-  'tasks.html#expire-or-clean-up-a-key': 'bind a key to a peer, new round, clear all, delete on disconnect',
+  'tasks.html#expire-or-clean-up-a-key':
+    'bind a key to a peer, new round, clear all, delete on disconnect, remove data when a peer leaves',
   'tasks.html#send-a-private-message': 'whisper, DM, message to one user',
   'source/sdk/index.html#conclave-for-typescript': 'bundle size, supported browsers, which languages and SDKs',
   'source/sdk/client/index.html#values': 'Date, Map, binary data, data types',
