@@ -185,6 +185,7 @@ func TestG13_NoVerbServesAFormerMember(t *testing.T) {
 				if code := ada.closeCode(); code != wire.CloseRemoved && do != "leave" {
 					t.Errorf("%s (observer: %t): close code %d", do, observes, code)
 				}
+				synctest.Wait() // or the verb could reach the log when she is a member again
 				for _, f := range ada.other {
 					harmless := do == "leave" || do == "ping" || do == "cancel" || do == "writes" && strings.Contains(f.raw, `"member"`)
 					if f.ID == id && f.Error == nil && !harmless {
