@@ -7,6 +7,12 @@ import { binary, freePorts, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
 import { type Dev, startDev } from './dev.js'
 
+/** Waits for the end of a vote, so that a failure shows what the page says. */
+async function expectAllVotes(page: Page) {
+  const outcome = page.locator('.race .result.conclave:not(.none) strong, .race .failure')
+  expect(await outcome.innerText()).toBe('20 of 20')
+}
+
 describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
   let dev: Dev
   let browser: Browser
@@ -87,7 +93,7 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     await page.getByRole('alert').getByText('The vote has failed').click() // so nothing covers it
     isCutOff = false
     await vote.click()
-    await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
+    await expectAllVotes(page)
     expect(await page.getByRole('alert').count()).toBe(0)
     await page.close()
   })
@@ -120,11 +126,11 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     while ((await ada.locator('textarea').inputValue()) !== 'Agenda') await sleep(20)
 
     await page.getByRole('button', { name: 'Vote with 20 clients' }).click()
-    await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
+    await expectAllVotes(page)
     expect(await page.locator('.result.old strong').innerText()).toMatch(/^1?\d of 20$/)
     await page.getByRole('button', { name: 'Vote with 20 clients' }).click()
     await page.getByText(/This run first cleared the \d+0 votes of earlier runs/).waitFor()
-    await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
+    await expectAllVotes(page)
     expect(errors).toEqual([])
 
     await page.getByRole('button', { name: /^Kill n/ }).click()
@@ -178,7 +184,7 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     const voters = async () => Object.keys(await votes())
     const vote = async (page: Page) => {
       await page.getByRole('button', { name: 'Vote with 20 clients' }).click()
-      await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
+      await expectAllVotes(page)
     }
     for (const page of pages) await vote(page) // with their clients connected, the next runs overlap
     const before = await voters()
