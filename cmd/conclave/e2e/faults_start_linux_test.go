@@ -148,8 +148,10 @@ func (s *failingStarts) failEach(f startFault) {
 		return 0
 	})
 	s.hasAllData("without a fault")
-	refused := 0
+	// These count names. How often a start repeats an operation depends on the machine's speed.
+	tried, refused := map[string]bool{}, map[string]bool{}
 	for _, target := range ops {
+		tried[target.name] = true
 		s.kill() // so that each start reads the journal
 		when := fmt.Sprint(target)
 		serves := s.startWith(func(op startOp) syscall.Errno {
@@ -159,7 +161,7 @@ func (s *failingStarts) failEach(f startFault) {
 			return 0
 		})
 		if !serves {
-			refused++
+			refused[target.name] = true
 			s.checkExit(when, f.errno)
 			s.start()
 			when = "the start after " + when
@@ -167,8 +169,8 @@ func (s *failingStarts) failEach(f startFault) {
 		s.hasAllData(when)
 	}
 	s.kill()
-	s.t.Logf("of %d starts with a fault, %d have failed", len(ops), refused)
-	if refused < len(ops)/3 || refused == 0 {
+	s.t.Logf("in %d starts, faults of %d of %d operations have ended a start", len(ops), len(refused), len(tried))
+	if len(refused) < len(tried)/3 || len(refused) == 0 {
 		s.t.Error("too few starts have met their fault")
 	}
 }
