@@ -56,6 +56,7 @@ func httpBubble(t *testing.T, answers []http.HandlerFunc, test func(t *testing.T
 		}
 		defer h.Close()
 		test(t, h, got)
+		synctest.Wait() // or a request in the background, such as a seal, would race with Close
 	})
 }
 
@@ -82,6 +83,7 @@ func badGateway(w http.ResponseWriter, _ *http.Request) {
 var (
 	unavailable = wire.Errorf(wire.Unavailable, "no leader")
 	written     = says(`{"version":1,"rev":5}`)
+	sealed      = says(`{"sealed":1}`)
 )
 
 func TestG9_HTTP_repeats_a_write_as_the_same_request(t *testing.T) {
@@ -186,7 +188,7 @@ func TestHTTP_repeats_only_what_is_harmless(t *testing.T) {
 			})
 	})
 	t.Run("a bug is not asked twice", func(t *testing.T) {
-		httpBubble(t, []http.HandlerFunc{refuses(wire.Errorf(wire.Internal, "bug r1"))},
+		httpBubble(t, []http.HandlerFunc{refuses(wire.Errorf(wire.Internal, "bug r1")), sealed},
 			func(t *testing.T, h *HTTP, _ *[]heard) {
 				if _, err := h.Put(t.Context(), "room", "a", 1); !errors.Is(err, ErrInternal) || !MayHaveApplied(err) {
 					t.Errorf("got %v", err)
@@ -235,7 +237,7 @@ func TestHTTP_ends_with_its_patience_or_its_context(t *testing.T) {
 			t.Errorf("with a context: %v", err)
 		}
 	})
-	httpBubble(t, []http.HandlerFunc{func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }},
+	httpBubble(t, []http.HandlerFunc{func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, sealed},
 		func(t *testing.T, h *HTTP, _ *[]heard) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
