@@ -58,8 +58,12 @@ func (c *cause) author(node service.Node, room string) limit.User {
 // ChargeAuthor charges the time that sending events has taken since the last call. A watcher does not pay for the
 // writes of others.
 func (s *Stream) ChargeAuthor(took time.Duration) {
-	s.hub.limits.Throttle.CausedBy(func() limit.User { return s.cause.author(s.node, s.room) }, took)
+	s.chargeCause(took)
 	s.cause = cause{}
+}
+
+func (s *Stream) chargeCause(took time.Duration) {
+	s.hub.limits.Throttle.CausedBy(func() limit.User { return s.cause.author(s.node, s.room) }, took)
 }
 
 // manyEvents take a stream about a tenth of a millisecond to look at.
@@ -67,15 +71,24 @@ const manyEvents = 1000
 
 // inTurn calls scan, which looks at so many events and must not wait for the client. Only one long scan runs per CPU.
 // If all watchers of a huge frame were runnable at once, heartbeats and other rooms would wait for seconds behind them.
+//
+// The author is charged for a long scan at once, because a stalled watcher can put off the end of its round.
 func (s *Stream) inTurn(events int, scan func()) {
-	if events >= manyEvents {
-		began := time.Now()
-		s.hub.turns <- struct{}{}
-		defer func() { <-s.hub.turns }()
-		runtime.Gosched() // or the scans would hand their CPU to each other, ahead of goroutines that the network has woken
-		s.Work.Waited(began)
+	if events < manyEvents {
+		scan()
+		return
 	}
+	queued := time.Now()
+	s.hub.turns <- struct{}{}
+	defer func() { <-s.hub.turns }()
+	runtime.Gosched() // or the scans would hand their CPU to each other, ahead of goroutines that the network has woken
+	s.Work.Waited(queued)
+	began := time.Now()
 	scan()
+	if !s.readerPays {
+		s.chargeCause(time.Since(began))
+		s.Work.Waited(began) // or the round would be charged for it again
+	}
 }
 
 // reserve waits for a place in the node's budget of responses.

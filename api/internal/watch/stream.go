@@ -59,6 +59,8 @@ type Stream struct {
 	holds   holding
 	evicted atomic.Bool
 
+	readerPays bool // for all of Work, as with a PrefixStream; no author is charged
+
 	// Pinned ends the stream with its session, as for a peer. Otherwise it goes on with the room's next session.
 	Pinned  bool
 	Session string    // "" until the room has had one

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	dto "github.com/prometheus/client_model/go"
+
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
 	"conclave/api/internal/protocol"
@@ -38,7 +40,8 @@ func TestMergedDeltas_areBoundedByTheWrites(t *testing.T) {
 }
 
 func testHub() *Hub {
-	h := &Hub{node: emptyNode{}, limits: limit.New(limit.Config{}, metrics.New(nil))}
+	m := metrics.New(nil)
+	h := &Hub{node: emptyNode{}, metrics: m, limits: limit.New(limit.Config{}, m), turns: make(chan struct{}, 1)}
 	h.tallies.pool.Max = 1 << 30
 	return h
 }
@@ -95,10 +98,10 @@ func TestFeed_restsAfterRanking(t *testing.T) {
 
 func TestG12_WatchersOfAHugeFrameTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h, done := &Hub{turns: make(chan struct{}, 1)}, make(chan error, 3)
+		h, done := testHub(), make(chan error, 3)
 		h.turns <- struct{}{}
 		for _, n := range []int{1, manyEvents, manyEvents} {
-			s := &Stream{hub: h, match: protocol.Filters{{Types: protocol.TypePeer}}.Matcher()}
+			s := &Stream{hub: h, node: h.node, match: protocol.Filters{{Types: protocol.TypePeer}}.Matcher()}
 			f := &fsm.Frame{Rev: 1, Events: slices.Repeat([]*fsm.Event{putEvent(1, "k", "1")}, n)}
 			go func() { done <- s.Send(f) }()
 		}
@@ -110,6 +113,27 @@ func TestG12_WatchersOfAHugeFrameTakeTurns(t *testing.T) {
 			t.Errorf("only %d frames were read", len(done))
 		}
 	})
+}
+
+// A stalled watcher does not end its round, so a charge at that end would come when the author has long gone on.
+func TestG12_ALongScanIsChargedAtOnce(t *testing.T) {
+	for _, readerPays := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			const took = 20 * time.Millisecond
+			h := testHub()
+			s := &Stream{hub: h, node: h.node, Work: new(limit.Stopwatch), readerPays: readerPays}
+			s.Work.Start()
+			s.inTurn(manyEvents, func() { time.Sleep(took) })
+			var spent dto.Metric
+			if err := h.metrics.ClientSeconds.Write(&spent); err != nil {
+				t.Fatal(err)
+			}
+			atOnce, atEnd := spent.GetCounter().GetValue(), s.Work.Lap().Seconds()
+			if atOnce+atEnd != took.Seconds() || (atEnd > 0) != readerPays {
+				t.Errorf("readerPays is %t: charged %v s at once, and left %v s for the round", readerPays, atOnce, atEnd)
+			}
+		})
+	}
 }
 
 type frameList []string
