@@ -76,7 +76,8 @@ func TestH1_a_write_is_not_repeated_after_five_minutes(t *testing.T) {
 			if (took-repeatLimit).Abs() > backoffCap || err == nil || MayHaveApplied(err) != (first == "lost") {
 				t.Errorf("the first attempt was %s: after %v: %v", first, took, err)
 			}
-			if slices.ContainsFunc(*asked, func(a heard) bool { return a.Key != (*asked)[0].Key }) {
+			synctest.Wait() // for the seal of the lost write
+			if slices.ContainsFunc(*asked, func(a heard) bool { return a.URI != sealsPath && a.Key != (*asked)[0].Key }) {
 				t.Errorf("the first attempt was %s: the write has changed its key", first)
 			}
 		})
