@@ -151,7 +151,7 @@ func TestH3_a_success_has_the_shape_of_its_call(t *testing.T) {
 			bodies = append(bodies, `{"key":"k","value":1,"version":1,"rev":5}`)
 		}
 		for _, body := range bodies {
-			httpBubble(t, []http.HandlerFunc{says(body), sealed}, func(t *testing.T, h *HTTP, _ *[]heard) {
+			httpBubble(t, []http.HandlerFunc{says(body), sealed(t)}, func(t *testing.T, h *HTTP, _ *[]heard) {
 				h.patience = -1
 				if err := call(h); err == nil {
 					t.Errorf("%s has taken %q for a success", name, body)

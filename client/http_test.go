@@ -73,6 +73,16 @@ func refuses(e *wire.Error) http.HandlerFunc {
 	}
 }
 
+// sealed answers a seal. Any other request, such as a repeat of the write, fails the test.
+func sealed(t *testing.T) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != sealsPath {
+			t.Errorf("got %s %s, want a seal", r.Method, r.URL)
+		}
+		fmt.Fprint(w, `{"sealed":1}`)
+	}
+}
+
 // breaks ends the connection without an answer.
 func breaks(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) }
 
@@ -83,7 +93,6 @@ func badGateway(w http.ResponseWriter, _ *http.Request) {
 var (
 	unavailable = wire.Errorf(wire.Unavailable, "no leader")
 	written     = says(`{"version":1,"rev":5}`)
-	sealed      = says(`{"sealed":1}`)
 )
 
 func TestG9_HTTP_repeats_a_write_as_the_same_request(t *testing.T) {
@@ -188,7 +197,7 @@ func TestHTTP_repeats_only_what_is_harmless(t *testing.T) {
 			})
 	})
 	t.Run("a bug is not asked twice", func(t *testing.T) {
-		httpBubble(t, []http.HandlerFunc{refuses(wire.Errorf(wire.Internal, "bug r1")), sealed},
+		httpBubble(t, []http.HandlerFunc{refuses(wire.Errorf(wire.Internal, "bug r1")), sealed(t)},
 			func(t *testing.T, h *HTTP, _ *[]heard) {
 				if _, err := h.Put(t.Context(), "room", "a", 1); !errors.Is(err, ErrInternal) || !MayHaveApplied(err) {
 					t.Errorf("got %v", err)
@@ -237,7 +246,7 @@ func TestHTTP_ends_with_its_patience_or_its_context(t *testing.T) {
 			t.Errorf("with a context: %v", err)
 		}
 	})
-	httpBubble(t, []http.HandlerFunc{func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, sealed},
+	httpBubble(t, []http.HandlerFunc{func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, sealed(t)},
 		func(t *testing.T, h *HTTP, _ *[]heard) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
