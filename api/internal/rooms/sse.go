@@ -227,7 +227,7 @@ func (e *eventStream) serve(gone <-chan struct{}) {
 		bookmark, messages := e.bookmark, e.inbox.Take()
 		e.bookmark = false
 		e.mu.Unlock()
-		v, session, err := st.Follow()
+		v, session, err := st.FollowDue(true)
 		if err == nil {
 			messages, err = st.SendEphemeral(messages, v, session)
 		}

@@ -72,7 +72,7 @@ const manyEvents = 1000
 // inTurn calls scan, which looks at so many events and must not wait for the client. Only one long scan runs per CPU.
 // If all watchers of a huge frame were runnable at once, heartbeats and other rooms would wait for seconds behind them.
 //
-// The author is charged for a long scan at once, because a stalled watcher can put off the end of its round.
+// If the author pays, a long scan is charged at once, because a stalled watcher can put off the end of its round.
 func (s *Stream) inTurn(events int, scan func()) {
 	if events < manyEvents {
 		scan()
@@ -85,7 +85,7 @@ func (s *Stream) inTurn(events int, scan func()) {
 	s.Work.Waited(queued)
 	began := time.Now()
 	scan()
-	if !s.readerPays {
+	if s.authorPays {
 		s.chargeCause(time.Since(began))
 		s.Work.Waited(began) // or the round would be charged for it again
 	}

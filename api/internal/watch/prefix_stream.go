@@ -104,7 +104,6 @@ func (h *Hub) NewPrefixStream(r PrefixRequest, out PrefixReader) *PrefixStream {
 	s := &PrefixStream{out: out, rooms: r.Rooms, by: r.By, why: protocol.ResetCompacted}
 	s.stream = h.NewStream("", roomSink{s}, new(Inbox), r.Remote, r.By)
 	s.stream.Rights, s.stream.Work = nil, r.Work // no policy applies to backends
-	s.stream.readerPays = true
 	s.stream.SetOptions(Options{}, out)
 	s.stream.Watch(r.Filters)
 	h.prefixes.add(s)

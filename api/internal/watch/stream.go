@@ -59,7 +59,7 @@ type Stream struct {
 	holds   holding
 	evicted atomic.Bool
 
-	readerPays bool // for all of Work, as with a PrefixStream; no author is charged
+	authorPays bool // while FollowDue runs
 
 	// Pinned ends the stream with its session, as for a peer. Otherwise it goes on with the room's next session.
 	Pinned  bool
@@ -194,12 +194,18 @@ func (s *Stream) Add(fs protocol.Filters, request uint64, tell func(*fsm.View, *
 }
 
 // Follow sends all events up to the latest view, and returns that view with its session. It fails if the
-// sink fails, with ErrSlow, or with a *AccessLost.
-func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) { return s.FollowDue(true) }
+// sink fails, with ErrSlow, or with a *AccessLost. It is part of a request, such as a resume, whose caller pays for it.
+func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) { return s.follow(true) }
 
-// FollowDue is Follow. But unless all is set, a stream with an interval withholds events until its interval is over.
-// The cursor stays before them.
+// FollowDue is Follow outside a request, so the events' author pays: see ChargeAuthor. Unless all is set, a stream with
+// an interval withholds events until its interval is over. The cursor stays before them.
 func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
+	s.authorPays = true
+	defer func() { s.authorPays = false }()
+	return s.follow(all)
+}
+
+func (s *Stream) follow(all bool) (*fsm.View, *fsm.Session, error) {
 	for resets := 0; ; resets++ {
 		v, session, ring := s.View()
 		s.updatePeer(session)

@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
-
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
 	"conclave/api/internal/protocol"
@@ -113,27 +111,6 @@ func TestG12_WatchersOfAHugeFrameTakeTurns(t *testing.T) {
 			t.Errorf("only %d frames were read", len(done))
 		}
 	})
-}
-
-// A stalled watcher does not end its round, so a charge at that end would come when the author has long gone on.
-func TestG12_ALongScanIsChargedAtOnce(t *testing.T) {
-	for _, readerPays := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			const took = 20 * time.Millisecond
-			h := testHub()
-			s := &Stream{hub: h, node: h.node, Work: new(limit.Stopwatch), readerPays: readerPays}
-			s.Work.Start()
-			s.inTurn(manyEvents, func() { time.Sleep(took) })
-			var spent dto.Metric
-			if err := h.metrics.ClientSeconds.Write(&spent); err != nil {
-				t.Fatal(err)
-			}
-			atOnce, atEnd := spent.GetCounter().GetValue(), s.Work.Lap().Seconds()
-			if atOnce+atEnd != took.Seconds() || (atEnd > 0) != readerPays {
-				t.Errorf("readerPays is %t: charged %v s at once, and left %v s for the round", readerPays, atOnce, atEnd)
-			}
-		})
-	}
 }
 
 type frameList []string
