@@ -113,7 +113,7 @@ func TestDev_refuses_flags_that_cannot_work(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("LIVEKIT_API_KEY", "")
 	common := []string{
-		"dev", "--http-port", strconv.Itoa(freePorts(t, dev.Nodes+1)), "--peer-port", strconv.Itoa(freePorts(t, dev.Nodes)),
+		"dev", "--http-port", strconv.Itoa(freeDevPort(t)), "--peer-port", strconv.Itoa(freePorts(t, dev.Nodes)),
 	}
 	for want, args := range map[string][]string{
 		"need --auth":             {"--policy", "policy.yaml"},

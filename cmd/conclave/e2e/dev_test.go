@@ -38,7 +38,7 @@ type devRun struct {
 func startDev(t *testing.T, args ...string) *devRun {
 	t.Helper()
 	d := &devRun{
-		t: t, httpPort: freePorts(t, dev.Nodes+1), peerPort: freePorts(t, dev.Nodes), tempFiles: t.TempDir(),
+		t: t, httpPort: freeDevPort(t), peerPort: freePorts(t, dev.Nodes), tempFiles: t.TempDir(),
 		done: make(chan error, 1),
 	}
 	for i := range dev.Nodes {
@@ -195,7 +195,7 @@ func TestDev_leaves_no_orphans_when_killed(t *testing.T) {
 func TestDev_says_which_port_is_taken(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	first := freePorts(t, dev.Nodes)
+	first := freeDevPort(t)
 	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first+1))
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"conclave/cmd/conclave/internal/dev"
 )
 
 // The ports of these tests are below those of the TypeScript tests, and below those that the kernel gives to outgoing
@@ -48,6 +50,12 @@ func freePorts(t *testing.T, n int) int {
 	}
 	t.Fatal("no free ports found")
 	return 0
+}
+
+// freeDevPort returns a value for dev's --http-port. However many nodes dev runs, its page follows the ports of three.
+func freeDevPort(t *testing.T) int {
+	t.Helper()
+	return freePorts(t, dev.Nodes+1)
 }
 
 // canListen tries a port. No other test may fork meanwhile: its child would keep the port until it calls exec, which

@@ -3,11 +3,11 @@ package e2e
 import (
 	"context"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"os/signal"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,8 +81,9 @@ func TestServe_and_dev_end_when_their_terminal_is_closed(t *testing.T) {
 			_, n := one(t, "--timeout", "200ms")
 			args := n.serveArgs()
 			if command == "dev" {
-				_, port, _ := net.SplitHostPort(n.http)
-				args = []string{"dev", "--nodes", "1", "--data", n.data, "--http-port", port, "--peer-port", "0"}
+				port := freeDevPort(t)
+				n.http = loopbackAddr(port)
+				args = []string{"dev", "--nodes", "1", "--data", n.data, "--http-port", strconv.Itoa(port), "--peer-port", "0"}
 			}
 			keys, terminal := openTerminal(t)
 			_, n.ended = startInSession(t, terminal, true, args...)
