@@ -175,11 +175,16 @@ func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 400 { // more than Debian's default allows
-		if _, err := c.Observe(ctx, "class/1", nil); err != nil {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		_, err := c.Observe(ctx, "class/1", nil)
+		cancel()
+		if err != nil {
 			t.Fatalf("socket %d: %v", i, err)
 		}
 	}
-	browser := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: cfg.TLS.RootCAs}}}
+	browser := &http.Client{
+		Timeout: patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: cfg.TLS.RootCAs}},
+	}
 	defer browser.CloseIdleConnections()
 	const key = "/v1/rooms/class%2F1/stores/default/keys/poll%2F1?raw"
 	for path, want := range map[string]string{
@@ -189,7 +194,7 @@ func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
 		"/kept" + key:                  "proxy.*prefix",
 		"/old" + key:                   "502",
 	} {
-		request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+addr+path, nil)
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+addr+path, nil)
 		request.Header.Set("Origin", "https://rooms.example.com")
 		request.Header.Set("Cookie", "a="+strings.Repeat("x", 24<<10))
 		answer, err := browser.Do(request)
