@@ -68,9 +68,10 @@ ci: ## what .ci/run runs once it has installed the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
 	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample
 
-# The browsers' tests come after the simulations, which would starve them.
+# The browsers' tests come after the simulations, which would starve them. test-only-go runs alone, like `test` in CI,
+# because it has the timeout of a developer's `make test`.
 test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
-	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-go-norace test-only-go lint-platforms \
+	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-only-go -- test-go test-e2e test-go-norace lint-platforms \
 	  bench-build test-typescript livekit test-kubernetes test-containers test-console test-generated $(ALWAYS) \
 	  -- test-hostile -- scenarios-replicas
 
